@@ -93,7 +93,7 @@ class Bully(_Protocol):
             answer_timeout: How long a candidate waits for an answer from a higher-ranked member before it declares itself coordinator. Should exceed the longest round trip.
             coordinator_timeout: How long a candidate that received an answer waits for the new coordinator before it starts another election. Must be longer than answer_timeout.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class ConsulCluster(_Protocol):
@@ -103,12 +103,12 @@ class ConsulCluster(_Protocol):
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
-            raft_prevote_disabled: raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. true also simulates releases from before June 2024, which have neither pre-vote nor this setting.
+            raft_prevote_disabled: raft_prevote_disabled: turns pre-vote off, which makes a failover take about 50% longer. Also set it to true to simulate releases from before June 2024, which have neither pre-vote nor this setting.
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             leave_on_terminate: leave_on_terminate: on SIGTERM a server hands over the leadership and gives up its vote, even below min_quorum. Otherwise it exits at once.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class ConsulLock(_Protocol):
@@ -122,17 +122,17 @@ class ConsulLock(_Protocol):
             lock_delay: How long nobody can acquire the lock after its holder's session has ended. A waiting contender tries every 5s. Consul caps it at 60s.
             serf_health: A session also ends when its agent fails the serfHealth check, as when its machine dies or is partitioned. false simulates a session that is created without checks.
             suspicion_timeout: How long an agent is suspected before it counts as failed: gossip_lan.suspicion_mult seconds, times log10 of the number of agents if there are more than ten.
-            monitor_retries: How often the holder repeats a failed query of the lock before it steps down.
+            monitor_retries: How many times the holder retries a failed query of the lock before it steps down.
             monitor_retry_time: The delay before each of those retries.
-            grace_period: How long the holder works on after it has learnt that the lock is lost. `consul lock` sends its child SIGTERM, and kills it after 5s. Set 0 for a child that ends at once.
-            retry_interval: The delay after a failed attempt to acquire the lock. `consul lock` exits instead, and this is the time until its supervisor starts it again.
+            grace_period: How long the holder keeps working after it learns that it has lost the lock. `consul lock` sends its child SIGTERM, and kills it after 5s. Set 0 for a child that ends at once.
+            retry_interval: The delay after a failed attempt to acquire the lock. `consul lock` exits instead of retrying, so for that command this is the time until its supervisor restarts it.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
-            raft_prevote_disabled: raft_prevote_disabled: elections have no pre-vote, and a failover takes about half as long again. true also simulates releases from before June 2024, which have neither pre-vote nor this setting.
+            raft_prevote_disabled: raft_prevote_disabled: turns pre-vote off, which makes a failover take about 50% longer. Also set it to true to simulate releases from before June 2024, which have neither pre-vote nor this setting.
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -142,13 +142,13 @@ class Etcd(_Protocol):
 
         Args:
             nodes: Number of contenders, which are etcd clients.
-            election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
+            election_timeout: etcd's --election-timeout: a follower starts an election if it hears nothing from the leader for one to two times this long. Must be at least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
-            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
-            write_interval: How often other clients write to etcd; 0 means never. Renewals touch no disk, so a slow disk may hold up nothing without such writes.
-            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (when_stalled). No release does so always.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
+            write_interval: How often other clients write to etcd; 0 means never. Lease renewals do not write to disk, so without such writes a slow disk may have no effect.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (`when_stalled`). No release behaves like `always`.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             recipe: The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
@@ -156,7 +156,7 @@ class Etcd(_Protocol):
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -167,15 +167,15 @@ class EtcdCluster(_Protocol):
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
-            election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
+            election_timeout: etcd's --election-timeout: a follower starts an election if it hears nothing from the leader for one to two times this long. Must be at least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             snapshot_count: etcd's --snapshot-count: the number of entries between snapshots.
-            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
             membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -185,20 +185,20 @@ class EtcdNaiveBlindPut(_Protocol):
 
         Args:
             nodes: Number of contenders, which are etcd clients.
-            election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
+            election_timeout: etcd's --election-timeout: a follower starts an election if it hears nothing from the leader for one to two times this long. Must be at least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
-            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
-            write_interval: How often other clients write to etcd; 0 means never. Renewals touch no disk, so a slow disk may hold up nothing without such writes.
-            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (when_stalled). No release does so always.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
+            write_interval: How often other clients write to etcd; 0 means never. Lease renewals do not write to disk, so without such writes a slow disk may have no effect.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (`when_stalled`). No release behaves like `always`.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -208,20 +208,20 @@ class EtcdNaiveKeyPerNode(_Protocol):
 
         Args:
             nodes: Number of contenders, which are etcd clients.
-            election_timeout: etcd's --election-timeout: a follower starts an election after a silence of one to two times this. At least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
+            election_timeout: etcd's --election-timeout: a follower starts an election if it hears nothing from the leader for one to two times this long. Must be at least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
-            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With new, the member refuses to start if it reaches a peer. With existing, it rejoins once a leader has been elected since the wipe.
-            write_interval: How often other clients write to etcd; 0 means never. Renewals touch no disk, so a slow disk may hold up nothing without such writes.
-            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Set never for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (when_stalled). No release does so always.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
+            write_interval: How often other clients write to etcd; 0 means never. Lease renewals do not write to disk, so without such writes a slow disk may have no effect.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (`when_stalled`). No release behaves like `always`.
             lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
             ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
             keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -231,12 +231,12 @@ class HashicorpRaft(_Protocol):
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
-            heartbeat_timeout: HeartbeatTimeout: a follower starts an election if its last contact with the leader is this old. It checks that at one to two times this interval. Heartbeats are ten times as frequent.
-            election_timeout: ElectionTimeout: a candidate tries again after one to two times this. At least heartbeat_timeout.
-            leader_lease_timeout: LeaderLeaseTimeout: the leader steps down if it has not heard from a majority for this long. At most heartbeat_timeout.
+            heartbeat_timeout: HeartbeatTimeout: a follower starts an election if its last contact with the leader is this old. The follower checks at random intervals of one to two times this value. The leader sends heartbeats ten times as often.
+            election_timeout: ElectionTimeout: a candidate starts another election after one to two times this long. Must be at least heartbeat_timeout.
+            leader_lease_timeout: LeaderLeaseTimeout: the leader steps down if it has not heard from a majority for this long. Must be at most heartbeat_timeout.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class Kubernetes(_Protocol):
@@ -247,15 +247,15 @@ class Kubernetes(_Protocol):
             nodes: Number of replicas of the controller, which may be 1.
             lease_duration: How long other contenders wait after the last observed renewal before they take over (LeaseDuration). Must be greater than renew_deadline, and is rounded down to whole seconds.
             renew_deadline: How long the leader retries a renewal before it steps down (RenewDeadline). Must be greater than 1.2 x retry_period.
-            retry_period: Interval between attempts to renew the Lease (RetryPeriod). Attempts to acquire it are 1 to 2.2 times as far apart.
-            request_timeout: How long a contender waits for a reply (Timeout in rest.Config). 0 derives it as the program of the preset does, which by default is half of renew_deadline but at least 1 s.
+            retry_period: Interval between attempts to renew the Lease (RetryPeriod). A waiting contender tries to acquire the Lease at random intervals of 1 to 2.2 times this value.
+            request_timeout: How long a contender waits for a reply (Timeout in rest.Config). With 0, it is derived as in the program that the preset models. By default that gives half of renew_deadline but at least 1 s.
             http2: Use HTTP/2, which keeps its connection after a request has timed out, until a ping fails. HTTP/1.1 (DISABLE_HTTP2) opens a new one.
             release_on_cancel: Release the Lease when the leader gets SIGTERM or fails to renew (ReleaseOnCancel), so that its successor need not wait for it to expire.
             release_checks_holder: Release the Lease only if it still names this contender, as client-go 0.38 does. In 0.34 to 0.37, a replaced leader can release the Lease of its successor.
-            identities: Comma-separated fixed identities of the contenders, which must be distinct. A contender that has none in the list generates a new identity at each start.
+            identities: Comma-separated fixed identities of the contenders, which must be distinct. A contender that is not covered by the list generates a new identity at each start.
             is_leader: How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading (callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -268,7 +268,7 @@ class Lease(_Protocol):
             ttl: Lease duration: the row expires this long after each acquisition or renewal.
             renew_interval: Interval between renewals. Must be shorter than ttl minus the safety margins; a third of ttl is typical.
             poll_interval: Interval between a waiting contender's attempts to acquire the row.
-            request_timeout: How long a contender waits for a statement's result before it treats the statement as failed. A `timeout` raises it to a quarter of itself.
+            request_timeout: How long a contender waits for a statement's result before it treats the statement as failed. If you set the protocol's `timeout`, this is raised to at least a quarter of that value.
             rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
             pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
             clock_error: Largest error of the database's wall clock to tolerate. The holder subtracts twice this from its lease.
@@ -281,7 +281,7 @@ class Lease(_Protocol):
             promote_after: How long the standby waits without hearing from the primary before it promotes itself.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class LockServer(_Protocol):
@@ -296,14 +296,14 @@ class LockServer(_Protocol):
             pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
             validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
             client_clock: The clock on which the holder measures its lease: monotonic, or wall (unsafe).
-            request_timeout: How long a contender waits for a reply before it treats the request as failed. A `timeout` raises it to a quarter of itself.
+            request_timeout: How long a contender waits for a reply before it treats the request as failed. If you set the protocol's `timeout`, this is raised to at least a quarter of that value.
             poll_interval: Interval between a waiting contender's attempts to acquire the lock.
             waiters: How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from a notification that the server sends to the longest waiter (notify).
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             durable: What the server persists across a crash: the current grant (table), only the last fencing token (token), or nothing (unsafe).
             restart_wait: After a restart, grant no new lease until every earlier one must have expired. Disabling this is unsafe.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class NomadCluster(_Protocol):
@@ -317,17 +317,17 @@ class NomadCluster(_Protocol):
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class Patroni(_Protocol):
     def __init__(self, *, config: str | Mapping[str, Any] | None = None, nodes: int | None = None, store: Literal['etcd', 'zookeeper'] | None = None, servers: int | None = None, ttl: _duration | None = None, loop_wait: _duration | None = None, retry_timeout: _duration | None = None, watchdog: bool | None = None, failsafe_mode: bool | None = None, synchronous_mode: Literal['false', 'true', 'quorum', True, False] | None = None, synchronous_mode_strict: bool | None = None, synchronous_node_count: int | None = None, maximum_lag_on_failover: int | str | float | None = None, primary_start_timeout: _duration | None = None, use_pg_rewind: bool | None = None, commit_size: int | str | float | None = None, replication_lag: _duration | None = None, replay_lag: _duration | None = None, status_time: _duration | None = None, promotion_time: _duration | None = None, shutdown_time: _duration | None = None, recovery_time: _duration | None = None, rewind_time: _duration | None = None, boot_time: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
-        r"""The installed Patroni on etcd or ZooKeeper, above a model of PostgreSQL.
+        r"""Your installed Patroni, running against simulated PostgreSQL and etcd or ZooKeeper
 
         Args:
             config: A member's patroni.yml, or the output of `patronictl show-config`.
             nodes: Number of PostgreSQL servers, each with its Patroni.
-            store: The DCS: etcd or zookeeper.
+            store: The distributed configuration store (DCS) that holds the leader lock: etcd or zookeeper.
             servers: Number of servers of the DCS.
             ttl: Lifetime of the leader lock.
             loop_wait: Interval of Patroni's loop, which renews the lock.
@@ -336,21 +336,21 @@ class Patroni(_Protocol):
             failsafe_mode: Whether the primary keeps running without the DCS while it reaches all members.
             synchronous_mode: Whether a commit waits for a standby: false, true or quorum.
             synchronous_mode_strict: Whether commits also wait if no standby is left.
-            synchronous_node_count: The number of standbys that a commit waits for. Only these can be sure to succeed the primary.
-            maximum_lag_on_failover: A standby that lacks more bytes of WAL than this is not promoted.
+            synchronous_node_count: The number of standbys that a commit waits for. Only these standbys are sure to be eligible for promotion.
+            maximum_lag_on_failover: A standby that is more than this many bytes of WAL behind is not promoted.
             primary_start_timeout: How long a crashed primary may take to recover before a failover.
             use_pg_rewind: Whether an old primary that has diverged is rewound.
-            commit_size: Bytes of WAL for each write. Raise it to stand for a busier database.
+            commit_size: Bytes of WAL for each write. Raise it to simulate a busier database.
             replication_lag: Time from a commit until its WAL leaves the primary.
-            replay_lag: Time from the arrival of WAL until its replay, which a promotion waits for.
-            status_time: Time that a status request to Patroni takes, besides the network. If WAL arrives meanwhile, two standbys each find the other ahead.
+            replay_lag: Time from the arrival of WAL on a standby until it is replayed. A promotion waits for the replay to finish.
+            status_time: Time that a status request to Patroni takes, not counting network latency. If more WAL arrives during the request, two standbys can each conclude that the other is ahead.
             promotion_time: Time from the end of replay to the first write.
             shutdown_time: Duration of the checkpoint of a fast shutdown.
             recovery_time: Duration of PostgreSQL's crash recovery.
             rewind_time: Duration of pg_rewind or pg_basebackup.
             boot_time: Time from a watchdog's reset to Patroni's start.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class Raft(_Protocol):
@@ -372,7 +372,7 @@ class Raft(_Protocol):
             voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
             learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -389,13 +389,13 @@ class RedisSentinel(_Protocol):
             parallel_syncs: Number of replicas that are pointed to the new master at the same time.
             master_reboot_down_after_period: How long a restarted master may take to load its data before it is considered down. 0 is no limit.
             min_replicas_to_write: A master refuses writes while it has fewer replicas within min_replicas_max_lag.
-            min_replicas_max_lag: How long a replica counts for min_replicas_to_write after its last acknowledgement, in whole seconds. 0 turns the check off.
-            wait_replicas: Clients send `WAIT` with this number after each write, and regard the write as confirmed only when so many replicas have it. This is a choice of the application, not a setting of Redis.
+            min_replicas_max_lag: How long a replica still counts towards min_replicas_to_write after its last acknowledgement, in whole seconds. 0 turns the check off.
+            wait_replicas: Clients send `WAIT` with this number after each write, and regard the write as confirmed only when that many replicas have it. This is a choice of the application, not a setting of Redis.
             replica_priority: The priority of each Redis server from n1 on, such as `100 10 0`. The replica with the lowest number is promoted, but never one with 0. By default all have 100.
             persistence: What a restarted server finds on its disk. rdb: the last snapshot, taken at the default `save` points and on SIGTERM. none: `save ""`. aof-everysec, aof-always: `appendonly yes` with that `appendfsync`.
             load_time: How long a server takes to load the data set, at a restart and in a full resynchronisation.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class Redlock(_Protocol):
@@ -415,7 +415,7 @@ class Redlock(_Protocol):
             client_clock: The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class Ring(_Protocol):
@@ -423,18 +423,18 @@ class Ring(_Protocol):
         r"""Chang-Roberts ring election: the member with the largest identity leads
 
         Args:
-            nodes: Number of members; each sends to the next, the last to the first.
+            nodes: Number of members. Each sends to the next one in the ring, and the last sends to the first.
             heartbeat_interval: Interval between the leader's heartbeats.
             failure_timeout: How long a member waits without a heartbeat before it starts an election. Must be longer than heartbeat_interval and hop_timeout. A leader is guaranteed only if it exceeds nodes x hop_timeout.
             fault_tolerant: Acknowledge each hop, skip unresponsive members and retry elections. Otherwise one crash or lost message blocks the election, as in the original algorithm.
             hop_timeout: How long a member waits for its successor's acknowledgement before it skips that successor. Should exceed the longest round trip.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class Shedlock(_Protocol):
     def __init__(self, *, nodes: int | None = None, lock_at_most_for: _duration | None = None, lock_at_least_for: _duration | None = None, job_duration: _duration | None = None, interval: _duration | None = None, time: Literal['client', 'database'] | None = None, unlock: Literal['own', 'any'] | None = None, durable: bool | None = None, request_timeout: _duration | None = None, release_on_stop: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['redis'] | None = None) -> None:
-        r"""A lock around a scheduled job that is never renewed: ShedLock, or SET NX EX in Redis
+        r"""A lock that guards a scheduled job and is never renewed: ShedLock, or SET NX EX in Redis
 
         Args:
             nodes: Number of instances that schedule the job.
@@ -443,12 +443,12 @@ class Shedlock(_Protocol):
             job_duration: How long the job runs. With 0 it runs until 50 ms before the next run is due. The workload distributed-lock ends it sooner, when it releases the lock.
             interval: Interval between scheduled runs. They are due at the same wall-clock time on every node, as with cron, and the first is due when the scenario starts.
             time: Whose wall clock sets and checks the expiry: that of each node (client), or that of the store (database), as with usingDbTime() and in Redis.
-            unlock: Which lock a finished job releases: only its own, or any, even that of a later run (a plain DEL).
+            unlock: Which lock a finished job releases: only its own (own), or whichever lock is present, even if a later run holds it (any, as with a plain DEL).
             durable: The store keeps the lock when it restarts, as a database does. Redis loses it in a crash unless it has an append-only file, and in a failover if the replica lags.
             request_timeout: How long a node waits for the store before it skips the run.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -460,13 +460,13 @@ class VaultCluster(_Protocol):
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             performance_multiplier: performance_multiplier in storage "raft": scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. It has no limit.
             pre_vote: Vault has pre-vote since 1.18, and no setting for it. false simulates an older release.
-            cleanup_dead_servers: Of `vault operator raft autopilot set-config`: the active node removes a dead server, which lowers the quorum. That server does not get its vote back when it returns.
-            dead_server_last_contact_threshold: The silence after which a server is dead. At least 1m. A new active node counts from zero.
-            min_quorum: No dead server is removed if fewer voters than this would remain. cleanup_dead_servers needs 3 or more.
+            cleanup_dead_servers: As in `vault operator raft autopilot set-config`: the active node removes a dead server, which lowers the quorum. That server does not get its vote back when it returns.
+            dead_server_last_contact_threshold: How long a server must be silent before it counts as dead. Must be at least one minute. The count restarts when another node becomes active.
+            min_quorum: No dead server is removed if fewer voters than this would remain. Must be at least 3 if cleanup_dead_servers is on.
             server_stabilization_time: How long a server that joins must be healthy before it may vote.
-            setup_time: How long a new leader takes to become the active node. It grows with the mounts and the load. In the log, it lasts from "acquired lock" to "post-unseal setup complete".
+            setup_time: How long a new leader takes to become the active node. In a real Vault, this grows with the number of mounts and the load. In the log, it lasts from "acquired lock" to "post-unseal setup complete".
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class ZkCreateWatch(_Protocol):
@@ -484,7 +484,7 @@ class ZkCreateWatch(_Protocol):
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class ZkNaiveCreate(_Protocol):
@@ -502,7 +502,7 @@ class ZkNaiveCreate(_Protocol):
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class Zookeeper(_Protocol):
@@ -521,7 +521,7 @@ class Zookeeper(_Protocol):
             max_session_timeout: The longest session that servers grant (maxSessionTimeout). 0 means 20 ticks.
             close_on_stop: On SIGTERM the application closes its client, which deletes its znode at once. ZooKeeper's client, Curator and kazoo do not do that by themselves.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
         """
 
@@ -535,7 +535,7 @@ class ZookeeperEnsemble(_Protocol):
             sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
             nodes: Number of servers.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
-            timeout: The silence after which a leader may be replaced. It sets the timers that are not given.
+            timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
 
 class _Workload(dict[str, Any]): ...
@@ -545,7 +545,7 @@ class ConfigUpdates(_Workload):
         r"""the leader publishes configurations; anomalies: duplicate numbers, reordering, staleness
 
         Args:
-            interval: Time between two configurations.
+            interval: Interval at which the leader publishes a new configuration.
             subscribers: Number of subscribers that receive each configuration.
             work: Time from the leadership check to committing the configuration. Must be shorter than interval.
             retry: Timeout after which a request to the registry is retried. Set it above the round-trip time.
@@ -564,7 +564,7 @@ class DatabasePrimary(_Workload):
             deadline: A client stops retrying a command this long after it first sent it.
             retry_interval: Delay before a retry when the server refused the request and named no leader.
             arrival: Distribution of the gaps between commands: poisson (exponential) or steady (constant).
-            loyal: Each client stays with one server (the first with the first, and so on) and does not follow redirects, as in Jepsen.
+            loyal: Each client stays with one server (the first client with the first server, and so on) and does not follow redirects, as in Jepsen.
             reads: Fraction of the commands that are reads, from 0 to 100%. The others are writes.
             keys: Number of keys. Each command picks one uniformly, so fewer keys cause more conflicts.
             external: Use an external store even if the protocol has a replicated log or replicas. Other protocols always use one.
@@ -581,10 +581,10 @@ class DistributedLock(_Workload):
         Args:
             hold: Time spent in the critical section, drawn uniformly from this range. A holder that learns that it has lost the lock before this time is up leaves at once, without writing.
             gap: Time before a node that still holds the lock enters the critical section again.
-            resign: Release the lock after each critical section. Only the clients of a lock service can; with other protocols, such as raft and kubernetes, the leader keeps the lock.
-            notification_timeout: A lock that stays free for longer than this counts as a missed notification (missed_notifications). After a release, the time that waiters need to poll is added. Must be longer than gap; set it above the failover time.
-            retry: Timeout after which a request to the resource is retried. Set it above the round-trip time.
-            fenced: The protected resource checks fencing tokens and rejects old lock holders.
+            resign: Release the lock after each critical section. This works only for clients of a lock service. With other protocols, such as raft and kubernetes, the leader keeps the lock.
+            notification_timeout: A lock that stays free for longer than this counts as a missed notification (missed_notifications). After a deliberate release, waiting nodes get extra time to poll for the lock. Must be longer than gap; set it above the failover time.
+            retry: Timeout after which a request to the external store is retried. Set it above the round-trip time.
+            fenced: The external store checks fencing tokens and rejects old lock holders.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
 
@@ -615,7 +615,7 @@ class JobScheduler(_Workload):
 
 class RateLimiter(_Workload):
     def __init__(self, *, rate: str | float | None = None, clients: int | None = None, attempt_timeout: _duration | None = None, deadline: _duration | None = None, retry_interval: _duration | None = None, arrival: Literal['poisson', 'steady'] | None = None, loyal: bool | None = None, limit: int | None = None, window: _duration | None = None, reload_counts: bool | None = None, work: _duration | None = None, retry: _duration | None = None, fenced: bool | None = None, unsafe: bool | None = None) -> None:
-        r"""the leader admits requests up to a limit; anomalies: admitted over it, refused below it
+        r"""the leader admits requests up to a limit; anomalies: too many or too few admitted
 
         Args:
             rate: Requests per second from all clients together. Set it above limit / window to exercise the limit.
@@ -624,10 +624,10 @@ class RateLimiter(_Workload):
             deadline: A client stops retrying a command this long after it first sent it.
             retry_interval: Delay before a retry when the server refused the request and named no leader.
             arrival: Distribution of the gaps between commands: poisson (exponential) or steady (constant).
-            loyal: Each client stays with one server (the first with the first, and so on) and does not follow redirects, as in Jepsen.
+            loyal: Each client stays with one server (the first client with the first server, and so on) and does not follow redirects, as in Jepsen.
             limit: Maximum number of requests admitted in one window.
             window: Duration of one window.
-            reload_counts: A new leader asks the backend how many requests it has served in this window. Otherwise it counts from zero, as a limiter does that keeps its count only in memory.
+            reload_counts: A new leader asks the backend how many requests it has served in this window. Otherwise it counts from zero, like a limiter that keeps its count only in memory.
             work: Time from checking leadership and the counter to forwarding the request. Must be shorter than window.
             retry: Timeout after which a request to the backend is retried. Set it above the round-trip time.
             fenced: The backend checks fencing tokens and rejects old leaders.
@@ -636,10 +636,10 @@ class RateLimiter(_Workload):
 
 class Clocks(_Clocks):
     def __init__(self, *, drift: _rateErrors | Mapping[str, Any] | None = None, offset: _offsets | Mapping[str, Any] | None = None, drift_model: Literal['constant'] | _DriftModel | None = None, ntp: _Ntp | None = None) -> None:
-        r"""The nodes' clocks. A rate error affects timers and the wall clock; an offset only the wall clock.
+        r"""The nodes' clocks. Drift affects timers and the wall clock; an offset affects only the wall clock.
 
         Args:
-            drift: a bound such as 1%, by which a leader's clock is slow and those of the other contenders and the servers are fast; or a distribution of rate errors; or {n1: -100ppm, clients: ...}
+            drift: how fast or slow the clocks run; with 1%, the leader's clock is 1% slow and the clocks of the other contenders and the servers are 1% fast; you can also give a distribution, or a value for each node, as in {n1: -100ppm, clients: ...}
             offset: initial offset of all wall clocks, or {n1: -2s, ...}
             drift_model: how the rate error changes over time (default: constant)
             ntp: correction of the wall clocks (default: none)
@@ -667,12 +667,12 @@ class Initial(_Initial):
 
 class Liveness(_Liveness):
     def __init__(self, *, within: _positiveDuration, heal_at: _time, settle: _duration | None = None, steady: _positiveDuration | None = None, crash: _triggerNodes | None = None, isolate: _triggerNodes | None = None, each_must_lead: bool | None = None) -> None:
-        r"""A liveness check: all faults are healed, every process runs, and a leader must serve by a deadline.
+        r"""A recovery test, which heals all faults and then requires a leader to serve clients by a deadline.
 
         Args:
             within: deadline for a leader to serve, counted from heal_at + settle
             heal_at: time at which all faults end and all stopped processes restart
-            settle: delay from heal_at until `within`, `crash` and `isolate` apply (default 0s)
+            settle: how long to wait after heal_at before `crash` and `isolate` take effect and the `within` deadline starts counting (default 0s)
             steady: after the deadline, how long the same leader must lead without interruption
             crash: nodes that are down during the check, such as minority
             isolate: nodes that are isolated during the check, such as leader
@@ -681,14 +681,14 @@ class Liveness(_Liveness):
 
 class MustTolerate(_MustTolerate):
     def __init__(self, *, clock_rate: _rateBound | None = None, clock_error: _duration | None = None, pause: _duration | None = None, delay: _duration | None = None, lost_state: bool | None = None) -> None:
-        r"""Limits within which the protocol must be safe, even if they exceed its own assumptions. A violation within these limits fails the run. It is beyond the assumptions only if the run exceeded both the limit given here and the protocol's assumption.
+        r"""Limits within which the protocol must be safe, even if they exceed its own assumptions. Normally, leadersim does not blame the protocol for a violation if the run broke one of the protocol's assumptions, such as its bound on pauses. With `must_tolerate: {pause: 30s}`, a violation after a pause of up to 30 s still fails the run. It is excused only if the run exceeded both this limit and the protocol's own.
 
         Args:
             clock_rate: maximum clock rate error
-            clock_error: maximum offset of a wall clock from true time
+            clock_error: maximum offset of a wall clock from simulation time
             pause: maximum process pause
             delay: maximum message delay
-            lost_state: whether a wiped disk or a deleted lock must do no harm
+            lost_state: whether the protocol must stay safe after a disk is wiped or a lock is deleted
         """
 
 class Network(_Network):
@@ -734,47 +734,47 @@ class Trigger(_Trigger):
 
 class Expect(dict[str, Any]):
     def __init__(self, *, election_time: str | int | Sequence[str | int] | None = None, failover_time: str | int | Sequence[str | int] | None = None, handover_time: str | int | Sequence[str | int] | None = None, acquire_time: str | int | Sequence[str | int] | None = None, startup_time: str | int | Sequence[str | int] | None = None, outages: str | int | Sequence[str | int] | None = None, longest_outage: str | int | Sequence[str | int] | None = None, downtime: str | int | Sequence[str | int] | None = None, availability: str | int | Sequence[str | int] | None = None, no_leader_share: str | int | Sequence[str | int] | None = None, one_leader_share: str | int | Sequence[str | int] | None = None, split_brain_share: str | int | Sequence[str | int] | None = None, not_recovered: str | int | Sequence[str | int] | None = None, recovery_timeouts: str | int | Sequence[str | int] | None = None, leadership_lost: str | int | Sequence[str | int] | None = None, leader_changes: str | int | Sequence[str | int] | None = None, split_brain_time: str | int | Sequence[str | int] | None = None, split_brain_incidents: str | int | Sequence[str | int] | None = None, stale_leader_time: str | int | Sequence[str | int] | None = None, stale_writes: str | int | Sequence[str | int] | None = None, rejected_writes: str | int | Sequence[str | int] | None = None, stale_reads: str | int | Sequence[str | int] | None = None, lost_writes: str | int | Sequence[str | int] | None = None, lost_write_period: str | int | Sequence[str | int] | None = None, same_term: str | int | Sequence[str | int] | None = None, failed_writes: str | int | Sequence[str | int] | None = None, messages_per_second: str | int | Sequence[str | int] | None = None, missed_faults: str | int | Sequence[str | int] | None = None, early_faults: str | int | Sequence[str | int] | None = None, split_votes: str | int | Sequence[str | int] | None = None, leaderships: str | int | Sequence[str | int] | None = None, highest_term: str | int | Sequence[str | int] | None = None, stale_leaders: str | int | Sequence[str | int] | None = None, accepted_writes: str | int | Sequence[str | int] | None = None, anomalies: str | int | Sequence[str | int] | None = None, operations: str | int | Sequence[str | int] | None = None, messages: str | int | Sequence[str | int] | None = None, bytes: str | int | Sequence[str | int] | None = None, disk_syncs: str | int | Sequence[str | int] | None = None, violations: str | int | Sequence[str | int] | None = None) -> None:
-        r"""conditions by metric that must hold, or the run fails
+        r"""expectations on metrics, such as {failover_time: < 5s}; the run fails if one is not met
 
         Args:
             election_time: longest time from the failure of a leader until the next one was elected (seconds); a duration such as < 1s
-            failover_time: longest time from the failure of a leader until a new leader was effective (seconds); a duration such as < 1s
-            handover_time: longest time from a graceful stop or a leadership transfer until a new leader was effective (seconds); a duration such as < 1s
-            acquire_time: longest time from the deliberate release of a lock to its next holder; this is not a leader change (seconds); a duration such as < 1s
-            startup_time: time from the start of the run, or of its warm-up, to the first effective leader (seconds); a duration such as < 1s
-            outages: periods in which some client reached no effective leader, or was not served in time (count); an integer such as 0 or >= 1
+            failover_time: longest time from the failure of a leader until a new leader could serve clients (seconds); a duration such as < 1s
+            handover_time: longest time from a graceful stop or leadership transfer until a new leader could serve clients (seconds); a duration such as < 1s
+            acquire_time: longest time from the deliberate release of a lock until its next acquisition (not a leader change) (seconds); a duration such as < 1s
+            startup_time: time from the start of the run, including any warm-up, until the first leader could serve clients (seconds); a duration such as < 1s
+            outages: periods in which at least one client could not reach a working leader, or was not served in time (count); an integer such as 0 or >= 1
             longest_outage: duration of the longest outage, whether or not the leader changed; 0 if there was none (seconds); a duration such as < 1s
-            downtime: time in which the average client was not served, from the first effective leader to the duration (seconds); a duration such as < 1s
-            availability: fraction of the time in which the average client was served; without a workload, had a leader (fraction); a percentage such as >= 95%
-            no_leader_share: fraction of the period of availability in which there was neither an effective leader nor split brain (fraction); a percentage such as >= 95%
-            one_leader_share: fraction of the period of availability in which there was an effective leader, or a released lock, and no split brain (fraction); a percentage such as >= 95%
-            split_brain_share: fraction of the period of availability in which there was split brain (fraction); a percentage such as >= 95%
-            not_recovered: 1 if the run ended without an effective leader, or with clients that reach one but are not served (count); an integer such as 0 or >= 1
-            recovery_timeouts: times that no leader became effective within the recovery bound, although no fault prevented one (count); an integer such as 0 or >= 1
+            downtime: time for which a client was not served, averaged over the clients (seconds); a duration such as < 1s
+            availability: fraction of the time that the average client was served (or, without a workload, a leader worked) (fraction); a percentage such as >= 95%
+            no_leader_share: fraction of the measurement period in which no leader could serve clients, and there was no split brain (fraction); a percentage such as >= 95%
+            one_leader_share: fraction of the measurement period in which a leader could serve clients (or the lock had just been released) without split brain (fraction); a percentage such as >= 95%
+            split_brain_share: fraction of the measurement period in which there was split brain (fraction); a percentage such as >= 95%
+            not_recovered: 1 if the run ended with no working leader, or with clients that could reach one but were not served (count); an integer such as 0 or >= 1
+            recovery_timeouts: times that no leader could serve clients by the recovery deadline, although no fault prevented it (count); an integer such as 0 or >= 1
             leadership_lost: times that a leader lost its leadership, even if it regained it; releasing a lock does not count (count); an integer such as 0 or >= 1
-            leader_changes: elections that replaced a leader, even by the same node; acquiring a released lock does not count (count); an integer such as 0 or >= 1
-            split_brain_time: time in which two running nodes would pass their leadership check, and the older needed no quorum (seconds); a duration such as < 1s
-            split_brain_incidents: intervals that make up split_brain_time; an instant, as on waking from a pause, is one of 1 ns (count); an integer such as 0 or >= 1
+            leader_changes: elections that replaced or re-elected a leader; acquiring a released lock does not count (count); an integer such as 0 or >= 1
+            split_brain_time: time in which two running nodes both considered themselves leader, and the older could act alone (seconds); a duration such as < 1s
+            split_brain_incidents: separate periods of split brain, including momentary ones when a leader resumes from a pause (count); an integer such as 0 or >= 1
             stale_leader_time: time in which a node, paused or not, still considered itself leader after a successor was elected (seconds); a duration such as < 1s
-            stale_writes: writes that a store accepted from a replaced leader after its successor had written or read there (count); an integer such as 0 or >= 1
+            stale_writes: writes from a former leader that a store accepted after the new leader had read or written there (count); an integer such as 0 or >= 1
             rejected_writes: writes that stores rejected because of an old fencing token (count); an integer such as 0 or >= 1
             stale_reads: reads that returned a value which had been overwritten before they began (count); an integer such as 0 or >= 1
             lost_writes: acknowledged writes that were lost (count); an integer such as 0 or >= 1
             lost_write_period: the longest period in which a primary with replicas confirmed writes that were then lost (RPO) (seconds); a duration such as < 1s
-            same_term: terms with two leaders, simultaneous or not: a bug, unless state was lost (count); an integer such as 0 or >= 1
-            failed_writes: fraction of client writes since the first leader that failed, exceeded client_timeout, or were lost (fraction); a percentage such as >= 95%
+            same_term: terms that had two leaders, even at different times; this is a bug unless stored state was lost (count); an integer such as 0 or >= 1
+            failed_writes: fraction of client writes after startup that failed, exceeded client_timeout, or were lost (fraction); a percentage such as >= 95%
             messages_per_second: messages sent per simulated second (per_second); a rate such as < 100/s
-            missed_faults: entries of `faults:` that hit no node, had no effect, or were cut short by waiting for a leader (count); an integer such as 0 or >= 1
-            early_faults: faults that started before the first effective leader, except those at the very start (count); an integer such as 0 or >= 1
+            missed_faults: faults that matched no node, had no effect, or were shortened because they had to wait for a leader (count); an integer such as 0 or >= 1
+            early_faults: faults that started before any leader could serve clients, except those at the very start of the run (count); an integer such as 0 or >= 1
             split_votes: terms that had several candidates after the warm-up, and no winner (count); an integer such as 0 or >= 1
             leaderships: intervals in which one node was leader in one term, except those that ended in the warm-up (count); an integer such as 0 or >= 1
             highest_term: highest term with a leader or a candidate (count); an integer such as 0 or >= 1
-            stale_leaders: intervals in which there was a stale leader (count); an integer such as 0 or >= 1
-            accepted_writes: writes that stores accepted from leaders within the duration (count); an integer such as 0 or >= 1
-            anomalies: anomalies of all kinds that the workload counted at its resource, including lost writes (count); an integer such as 0 or >= 1
+            stale_leaders: intervals in which a node still considered itself leader after its successor was elected (count); an integer such as 0 or >= 1
+            accepted_writes: writes that stores accepted from leaders during the scenario's `duration` (count); an integer such as 0 or >= 1
+            anomalies: anomalies of all kinds that the workload observed, including lost writes (count); an integer such as 0 or >= 1
             operations: client commands that ended (count); an integer such as 0 or >= 1
-            messages: messages sent, except the refusals of a machine whose process is down (count); an integer such as 0 or >= 1
-            bytes: bytes sent, as estimated by the protocol (at trace level digest, only if the scenario needs them) (bytes); a size such as < 1MB
+            messages: messages sent, not counting "connection refused" replies from machines whose process is down (count); an integer such as 0 or >= 1
+            bytes: estimated bytes sent; at trace level digest, they are counted only if the scenario needs them (bytes); a size such as < 1MB
             disk_syncs: calls of fsync (count); an integer such as 0 or >= 1
             violations: violations of safety properties while the protocol's assumptions held (count); an integer such as 0 or >= 1
         """
@@ -784,12 +784,12 @@ class Scenario(_Scenario):
         r"""A cluster, the faults injected into it, and the expected outcome.
 
         Args:
-            schema: version of the file format; with 2, there is no warm-up by default
+            schema: version of the file format; version 2 has no warm-up by default
             name: words in lower case, joined by hyphens (default: the name of the file)
             title: a heading for results: one line of free text
             description: what happens in the scenario, and what it demonstrates
-            start: time of day at which the run starts; allows times such as 14:01:20
-            warm_up: time to elect a first leader before 0s, from which faults, duration and availability count; auto suits it to the protocol, and varies it from seed to seed (default: auto in most scenarios with faults, and otherwise 0s)
+            start: time of day at which the run starts, so that you can write times such as 14:01:20
+            warm_up: how long the cluster runs before time 0, so that it has a leader when faults and measurements begin; auto chooses a length that suits the protocol and differs for each seed (default: auto in most scenarios with faults, and otherwise 0s)
             duration: simulated duration of the run
             seed: seed of all random choices in the run
             protocol: the election protocol: a name and its parameters
@@ -803,12 +803,12 @@ class Scenario(_Scenario):
             nodes: message processing time and start time of processes
             liveness: heal all faults, then require a leader to serve by a deadline
             faults: faults to inject; each has one timing and one action
-            stop_when: event that ends the run early; during split brain, one client_timeout later
+            stop_when: event that ends the run early; if there is split brain at that moment, the run continues for one more client_timeout
             stop_after_faults: end the run this long after its last fault has ended (or begun, if it has no duration)
             client_timeout: how long a write may wait before the cluster counts as unavailable
             tie_break: order of simultaneous events: as scheduled (fifo) or random (seeded)
             must_tolerate: limits within which the protocol must be safe
-            accept: known deviations of the model despite which a run may pass, such as [packet-loss]
+            accept: known limitations of the model that should not make a run inconclusive, such as [packet-loss]
             preconditions: conditions that must hold, or the run is inconclusive
-            expect: conditions by metric that must hold, or the run fails
+            expect: expectations on metrics, such as {failover_time: < 5s}; the run fails if one is not met
         """

@@ -97,39 +97,39 @@ class Campaign(_Campaign):
 
         Args:
             campaign: nodes that start an election
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
         """
 
 class DeleteLock(_DeleteLock):
     def __init__(self, delete_lock: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, key: str | None = None) -> None:
-        r"""Delete the lock of a contender from its store: the znode, the key, the row or the Lease. Where waiting contenders have a znode or key of their own, this deletes their place in the queue. A lock that all share is deleted if it names one of the targets. By itself, `leader` means whoever has the lock in the store, dead or alive. For a real program, it means the copy that led last.
+        r"""Delete a contender's lock from the lock service: the znode, the key, the row or the Lease. If each contender has its own znode or key, targeting a waiting contender deletes its place in the queue. If all contenders share one lock, it is deleted only if one of the targets holds it. `delete_lock: leader` targets the holder that the lock service has on record, even if that node has crashed. For a real program, it targets the copy that was leader most recently.
 
         Args:
             delete_lock: contenders whose lock, or place in the queue, is deleted
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
-            key: for a service of your own that has several keys: how the name of its lock begins
+            key: if your own service stores several keys, the prefix of the key that is its lock
         """
 
 class Members(_Members):
@@ -137,18 +137,18 @@ class Members(_Members):
         r"""Ask a leader to add, promote or remove members.
 
         Args:
-            members: the change
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            members: the members to add, promote or remove
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
         """
 
@@ -158,17 +158,17 @@ class Transfer(_Transfer):
 
         Args:
             transfer: node that hands over: leader, or service leader
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             to: next leader (default: the leader chooses)
         """
@@ -179,17 +179,17 @@ class ClockFault(_ClockFault):
 
         Args:
             clock: the nodes and the kind of fault
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
         """
@@ -200,38 +200,38 @@ class DiskFault(_DiskFault):
 
         Args:
             disk: the nodes and the kind of fault
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
         """
 
 class Drift(_Drift):
     def __init__(self, drift: _rateError, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, node: _nodes | None = None) -> None:
-        r"""Make the clocks drift apart, or make that of a `node` run fast or slow. Without `node`, it is the worst case for split brain, as in `clocks.drift`: the clock of whoever leads is slow by this much, and those of the other contenders and the servers are fast.
+        r"""Make all clocks drift apart, or make the clock of one `node` run fast or slow. Without `node`, the clocks drift in the direction that makes split brain most likely, as with `clocks.drift`. The current leader's clock runs slow by this much, and the clocks of the other contenders and the servers run fast.
 
         Args:
-            drift: the bound; with `node`, the rate error: 5% is fast and -5% is slow
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            drift: how fast or slow the clocks run; with `node`, 5% is fast and -5% is slow
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: unlimited)
             node: only the clocks of these nodes
@@ -243,17 +243,17 @@ class Bridge(_Bridge):
 
         Args:
             bridge: nodes that reach both halves
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             mode: drop: messages are lost (default); hold: they arrive after healing
@@ -265,17 +265,17 @@ class Cut(_Cut):
 
         Args:
             cut: the links to cut
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             mode: drop: messages are lost (default); hold: they arrive after healing
@@ -287,17 +287,17 @@ class Degrade(_Degrade):
 
         Args:
             degrade: the links and their new properties
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
         """
@@ -308,17 +308,17 @@ class Flap(_Flap):
 
         Args:
             flap: the links, and their up and down times
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
             mode: drop: messages are lost (default); hold: they arrive after healing
@@ -326,21 +326,21 @@ class Flap(_Flap):
 
 class Heal(_Heal):
     def __init__(self, heal: Literal['all'] | None = None, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None) -> None:
-        r"""End all faults of the network. It restarts no process, and corrects no clock.
+        r"""End all network faults. This does not restart processes or correct clocks.
 
         Args:
-            heal: all
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            heal: always all, since faults cannot be healed one by one
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
         """
 
@@ -350,21 +350,21 @@ class Isolate(_Isolate):
 
         Args:
             isolate: nodes that are isolated
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
-            direction: in: they receive nothing; out: nothing that they send arrives
-            silent_after: time until the other direction is cut too, as TCP stops sending without acknowledgements
+            direction: in: the nodes receive nothing; out: nothing that they send arrives
+            silent_after: cut the other direction too after this long, to imitate TCP, which stops sending when it gets no acknowledgements
             mode: drop: messages are lost (default); hold: they arrive after healing
         """
 
@@ -374,17 +374,17 @@ class Latency(_Latency):
 
         Args:
             latency: the one-way latency, which replaces the usual one
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             node: only the links to and from these nodes (default: all links)
@@ -396,17 +396,17 @@ class Loss(_Loss):
 
         Args:
             loss: fraction of messages that are lost, or a burst model
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             node: only the links to and from these nodes (default: all links)
@@ -418,17 +418,17 @@ class Partition(_Partition):
 
         Args:
             partition: the groups, such as [leader, others]
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             mode: drop: messages are lost (default); hold: they arrive after healing
@@ -440,17 +440,17 @@ class ResetConnections(_ResetConnections):
 
         Args:
             reset_connections: nodes whose connections are reset
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             to: only the connections with these nodes (default: all)
         """
@@ -460,18 +460,18 @@ class Ring(_Ring):
         r"""Partition the servers so that each reaches a different majority. This is Jepsen's majorities-ring. It has no effect on three servers or fewer.
 
         Args:
-            ring: true
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            ring: always true, since this fault has no targets
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             mode: drop: messages are lost (default); hold: they arrive after healing
@@ -479,43 +479,43 @@ class Ring(_Ring):
 
 class Crash(_Crash):
     def __init__(self, crash: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, process: str | None = None) -> None:
-        r"""Kill the process (SIGKILL). Its machine stays up, and closes its connections. Unsynced writes are lost. After `for`, the process restarts from its disk.
+        r"""Kill the process (SIGKILL). Its machine stays up, and closes its connections. Unsynced writes are lost. If you set `for`, the process then restarts with the data on its disk.
 
         Args:
             crash: nodes whose process is killed
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: time until the process restarts (default: never)
-            process: the only program to hit, if a node runs several, such as patroni (default: all)
+            process: if a node runs several programs, the one to affect, such as patroni (default: all)
         """
 
 class Freeze(_Freeze):
     def __init__(self, freeze: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
-        r"""Freeze the whole machine, as the migration of a virtual machine does. Nothing answers. Its clocks show the elapsed time afterwards, and it then handles queued messages and expired timers.
+        r"""Freeze the whole machine, as the migration of a virtual machine does. Nothing answers. When the machine resumes, its clocks include the time for which it was frozen. The process then handles queued messages and expired timers.
 
         Args:
             freeze: nodes whose machine is frozen
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
         """
@@ -526,39 +526,39 @@ class Pause(_Pause):
 
         Args:
             pause: nodes whose process is paused
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
-            process: the only program to hit, if a node runs several, such as patroni (default: all)
+            process: if a node runs several programs, the one to affect, such as patroni (default: all)
         """
 
 class PowerOff(_PowerOff):
     def __init__(self, power_off: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
-        r"""Make the machine die, as a power failure or a kernel panic does. Its peers hear nothing. Unsynced writes are lost. After `for`, the machine restarts, and the process from its disk. Its monotonic clock then starts from 0 again.
+        r"""Turn the machine off, as a power failure or kernel panic does. Its peers are not notified. Unsynced writes are lost. If you set `for`, the machine then reboots, and the process restarts with the data on its disk. The monotonic clock starts from 0 again.
 
         Args:
             power_off: nodes whose machine dies
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: time until the process restarts (default: never)
         """
@@ -569,17 +569,17 @@ class Restart(_Restart):
 
         Args:
             restart: nodes whose process is restarted
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
         """
 
@@ -589,62 +589,62 @@ class Slow(_Slow):
 
         Args:
             slow: nodes that are slowed down
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
-            factor: the factor on the time per message, such as 10x
+            factor: how many times longer each message takes, such as 10x
         """
 
 class Stop(_Stop):
     def __init__(self, stop: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, grace_period: _positiveDuration | None = None, process: str | None = None) -> None:
-        r"""Shut the process down gracefully (SIGTERM). The process does what the real program does, such as releasing its lock. If that is nothing, the run says so, and counts a failover instead of a handover. After `for`, the process restarts from its disk.
+        r"""Shut the process down gracefully (SIGTERM). The process does what the real program does, such as releasing its lock. If the real program just exits, leadersim tells you, and counts the leader change as a failover instead of a planned handover. If you set `for`, the process then restarts with the data on its disk.
 
         Args:
             stop: nodes whose process is stopped
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: time until the process restarts (default: never)
             grace_period: time until a process that has not exited is killed
-            process: the only program to hit, if a node runs several, such as patroni (default: all)
+            process: if a node runs several programs, the one to affect, such as patroni (default: all)
         """
 
 class Wipe(_Wipe):
     def __init__(self, wipe: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None) -> None:
-        r"""Kill the process and erase its disk, as when a volume or a data directory is lost. After `for`, the process restarts with its configuration and no data. A process that is already down restarts when the fault that ended it says so, unless this one has a `for` that ends later.
+        r"""Kill the process and erase its disk, as when a volume or a data directory is lost. If you set `for`, the process then restarts with its configuration but no data. If another fault has already stopped the process, it restarts when that fault ends, or when this fault's `for` ends if that is later.
 
         Args:
             wipe: nodes that lose their disk
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             for_: time until the process restarts (default: never)
         """
@@ -654,18 +654,18 @@ class Lose(_Lose):
         r"""Lose one request of a service, or its reply, by resetting its connection at both ends. The trigger `request_sent` selects the request. The program sees the same reset in both cases, so it cannot know whether the server has executed the request.
 
         Args:
-            lose: request: it never reaches the server; reply: the server executes it, and answers in vain
-            at: once, at this time; with a range such as 20s..25s, each run draws the time
-            every: periodically, with this period
+            lose: request: it never reaches the server; reply: the server executes the request, but its reply is lost
+            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            every: inject the fault repeatedly, at this interval
             first: with `every`: the time of the first occurrence (default: one period)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
-            rate: at random, at this mean rate (a Poisson process)
+            rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time (default 0s)
-            until: with `every` or `rate`: no occurrence from this time on
+            until: with `every` or `rate`: stop injecting the fault at this time
             when: when an event occurs
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the number of its random stream (default: its index in the list)
+            stream: the ID of the fault's random number stream (default: the fault's index in the list)
             description: your own name for the fault, which results then use
             isolate_for: after the reset, the sender reaches no other node for this long
         """
