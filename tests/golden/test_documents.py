@@ -45,7 +45,7 @@ MENTION = re.compile(
     r"(?:^ *|^\$ |`|\| |run: )(leadersim|make) ((?:-C|[a-z]+)\b(?:\\\n|[^`|\n])*)", re.MULTILINE
 )
 OMITTED = re.compile(r"^\.\.\.\n", re.MULTILINE)
-TOOK = re.compile(r"\b[0-9.]+s$", re.MULTILINE)  # what pytest says of its own time
+TOOK = re.compile(r" in [0-9.]+s$", re.MULTILINE)  # what pytest says of its own time
 
 Shown = Callable[[str], str]
 
