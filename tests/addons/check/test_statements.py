@@ -124,7 +124,7 @@ def test_a_wrong_statement_is_refused(setting: str, said: str) -> None:
 
 
 def test_each_known_program_is_complete_and_documented() -> None:
-    page = " ".join((ROOT / "docs" / "guides" / "check-files.md").read_text("utf-8").split())
+    page = " ".join((ROOT / "docs" / "reference" / "check-files.md").read_text("utf-8").split())
     for program in programs():
         assert len(program.values) == 4
         assert not list(check(KubernetesParameters(**program.values)))  # type: ignore[arg-type]
