@@ -1,4 +1,4 @@
-"""Faults and workloads of a user's own: the page that explains them, executed as it is printed."""
+"""Faults and workloads of a user's own: the examples in the documentation, executed as they are printed."""
 
 from __future__ import annotations
 
@@ -18,14 +18,15 @@ from sim.trace.records import Crashed, FaultEnded, FaultStarted, Started
 from tests.support.paths import ROOT
 from tests.support.verdicts import list_reasons
 
-PAGE = ROOT / "docs" / "guides" / "extend.md"
+PAGES = [ROOT / "docs" / "guides" / "protocol.md", ROOT / "docs" / "reference" / "extending.md"]
 S = 1_000_000_000
 
 
 @pytest.fixture
 def page_scenario(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> str:
-    """Return the path of the page's scenario, beside the page's other files."""
-    for name, text in re.findall(r"`([\w.]+)`:\n\n```\w+\n(.*?)```", PAGE.read_text("utf-8"), re.DOTALL):
+    """Return the path of the scenario of the guide, beside the other files that the pages show."""
+    pages = "".join(page.read_text("utf-8") for page in PAGES)
+    for name, text in re.findall(r"`([\w.]+)`:\n\n```\w+\n(.*?)```", pages, re.DOTALL):
         (tmp_path / name).write_text(text, encoding="utf-8")
     monkeypatch.syspath_prepend(tmp_path)
     return str(tmp_path / "update.yaml")
