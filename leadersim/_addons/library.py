@@ -1,8 +1,8 @@
 """`library`: a protocol whose nodes live in another program, such as a Raft library in Go or Rust.
 
 That program is the *adapter*. It reads one event as a line of JSON, passes it to the library, and writes one
-line with what the library wants done. docs/guides/library.md specifies both. To the engines, the result is an
-ordinary protocol, so every command works with it.
+line with what the library wants done. docs/reference/adapters.md specifies both. To the engines, the result
+is an ordinary protocol, so every command works with it.
 
 An adapter tells its library at once that a save is complete, as an application with blocking writes does
 after its fsync. To make that true, what happens to a node while it saves waits until the saves are durable.

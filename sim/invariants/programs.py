@@ -9,7 +9,7 @@ class UncaughtException(Invariant):
     """The program under test never reports, or fails to catch, a built-in exception other than OSError.
 
     Such an exception is a programming error. A library's own exception, an `OSError` or an explicit exit is
-    not, because that is how many programs give up the leadership (docs/guides/service.md).
+    not, because that is how many programs give up the leadership (docs/reference/services.md).
     """
 
     name = "uncaught_exception"

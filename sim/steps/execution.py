@@ -86,7 +86,7 @@ Action = (
 
 
 class Step(NamedTuple):
-    """One choice of what happens next. docs/guides/steps.md describes the actions.
+    """One choice of what happens next. docs/reference/steps.md describes the actions.
 
     Attributes:
         action: What happens.

@@ -1,4 +1,4 @@
-"""The format of a step file (docs/guides/steps.md): how one is validated, and how one is written."""
+"""The format of a step file (docs/reference/steps.md): how one is validated, and how one is written."""
 
 from __future__ import annotations
 

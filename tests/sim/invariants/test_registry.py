@@ -74,7 +74,7 @@ def test_every_property_says_what_it_is_and_handles_only_kinds_that_exist(cls: t
     }
 
     assert cls.name == "".join(f"_{c.lower()}" if c.isupper() else c for c in cls.__name__)[1:]
-    sources = "Raft §", "SOSP", "Kleppmann", "DSN", "USENIX", "docs/guides/service.md"
+    sources = "Raft §", "SOSP", "Kleppmann", "DSN", "USENIX", "docs/reference/services.md"
     assert any(source in (cls.__doc__ or "") for source in sources)
     assert public <= {f"on_{kind}" for kind in KINDS}
     assert public == {f"on_{kind}" for kind in list_handled_kinds(cast(type, cls))}

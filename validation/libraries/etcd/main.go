@@ -1,4 +1,4 @@
-// The adapter of etcd's Raft library. docs/guides/library.md describes the events and answers.
+// The adapter of etcd's Raft library. docs/reference/adapters.md describes the events and answers.
 package main
 
 import (

@@ -1,4 +1,4 @@
-//! What the adapters in Rust share. docs/guides/library.md describes the events and answers.
+//! What the adapters in Rust share. docs/reference/adapters.md describes the events and answers.
 
 use serde_json::Value;
 use std::collections::HashMap;
