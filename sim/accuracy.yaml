@@ -1,5 +1,7 @@
 # What each protocol and preset was compared with, and how it deviates. `leadersim show NAME` prints this, and
-# `python -m validation.conformance.page` writes it to docs/reference/accuracy.md. Protocols whose names share a key have one entry.
+# `python -m validation.conformance.page` writes it to validation/comparisons.md, and a summary to
+# docs/reference/accuracy.md. A limitation with `hides` also needs a row in the table of that summary, written by hand.
+# Protocols whose names share a key have one entry.
 #
 #   compared_with  any of "real processes", "real code" and "a paper"; omitted if it was compared with nothing
 #   agreement      what was compared, and how well it agrees

@@ -2,6 +2,7 @@
 
 - The lists under "Contents" in index.md become the sidebar.
 - The notebooks are copied beside the pages, and links follow them.
+- A link to a Markdown file in validation/ or tests/ becomes a download, like a link to any other file there.
 - A comment `<!-- playground: TEXT -->` is shown if the site has the playground.
 """
 
@@ -21,6 +22,7 @@ LINKS = {  # from where the repository has a page to where the site has it
     "../docs/": "../",
     "../../scenarios/README.md": "../reference/scenarios.md",
 }
+OUTSIDE_PAGE = re.compile(r"\]\((\.\./\.\./(?:validation|tests)/[\w/-]+\.md)(?:#[\w-]+)?\)")
 PLAYGROUND = re.compile(r"^<!-- playground:\s(.+?)\s-->$", re.MULTILINE | re.DOTALL)
 
 
@@ -49,6 +51,8 @@ def _adapt_page(app: Sphinx, page: str, source: list[str]) -> None:
     text = PLAYGROUND.sub(r"```{only} playground\n\1\n```", source[0])
     for there, here in LINKS.items():
         text = text.replace(f"]({there}", f"]({here}")
+    # Sphinx would take such a file for a page of the site, and report that the page is missing.
+    text = OUTSIDE_PAGE.sub(r"](path:\1)", text)
     if page == "index":
         text, _, contents = text.partition("\n## Contents\n")
         text += "".join(map(_make_toctree, contents.split("\n### ")[1:]))

@@ -35,7 +35,9 @@ from sim.syntax import distributions, quantities, selectors
 from tests.support.paths import DOCUMENTS, ROOT
 from tools.documents.diagrams import FILE
 
-PAGES = [ROOT / "README.md", *DOCUMENTS]
+EVIDENCE = [ROOT / "validation" / name for name in ("comparisons.md", "gallery.md", "upstream-bugs.md")]
+"""The pages outside docs/ that have the details behind the accuracy page and the list of bugs."""
+PAGES = [ROOT / "README.md", *DOCUMENTS, *EVIDENCE]
 LONG = ("check",)
 """The pages whose commands simulate for minutes, and are therefore left to the soak."""
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)

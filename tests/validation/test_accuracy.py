@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from dataclasses import asdict
 from typing import get_args
 
@@ -34,11 +35,29 @@ def test_every_protocol_and_preset_has_an_entry() -> None:
             assert set(each.compared_with) <= {"real processes", "real code", "a paper"}
 
 
-def test_the_page_is_up_to_date() -> None:
-    """`python -m validation.conformance.page` renews it."""
-    text = page.PAGE.read_text("utf-8")
+def test_the_pages_are_up_to_date() -> None:
+    """`python -m validation.conformance.page` renews them."""
+    assert page.with_sections(page.SUMMARY, page.evidence) == page.SUMMARY.read_text("utf-8")
+    assert page.with_sections(page.DETAILS, page.models, page.known) == page.DETAILS.read_text("utf-8")
 
-    assert page.renewed(page.renewed(text, "models", page.models()), "known", page.known()) == text
+
+def test_the_summary_explains_every_limitation_that_can_change_a_verdict() -> None:
+    """That table is written by hand, because one name can stand for several entries of sim/accuracy.yaml."""
+    expected = set()
+    for protocol in load_protocols():
+        for limitation in list_limitations(protocol):
+            if limitation.hides:
+                expected.add((limitation.name, limitation.hides.replace("any harm", "any problem")))
+
+    rows = re.findall(r"^\| `([\w-]+)` \| ([a-z ]+) \|", page.SUMMARY.read_text("utf-8"), re.MULTILINE)
+
+    assert set(rows) == expected
+
+
+def test_the_summary_counts_the_combinations_that_agree() -> None:
+    total = sum(len(list(library.combinations())) for library in LIBRARIES)
+
+    assert f"agree in {total - len(KNOWN)} of {total} combinations" in page.SUMMARY.read_text("utf-8")
 
 
 @pytest.mark.parametrize("library", LIBRARIES, ids=lambda library: library.name)

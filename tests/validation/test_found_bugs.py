@@ -11,15 +11,13 @@ from validation.bugs import page
 from validation.bugs.found.catalogue import FINDS, FOLDER, Outcome
 from validation.bugs.found.check import ends_like
 from validation.bugs.found.real.servers import SERVERS
-from validation.conformance.page import renewed
+from validation.conformance.page import with_sections
 
 
-def test_the_page_shows_the_catalogue() -> None:
-    """`python -m validation.bugs.page` renews it."""
-    text = page.PAGE.read_text("utf-8")
-
-    for section in (page.found_summary, page.found_bugs):
-        assert renewed(text, section.__name__, section()) == text
+def test_the_pages_show_the_catalogue() -> None:
+    """`python -m validation.bugs.page` renews them."""
+    assert with_sections(page.SUMMARY, page.found_summary) == page.SUMMARY.read_text("utf-8")
+    assert with_sections(page.DETAILS, page.found_bugs) == page.DETAILS.read_text("utf-8")
 
 
 def test_each_scenario_has_an_entry_with_a_service_a_script_and_pinned_releases() -> None:

@@ -19,6 +19,7 @@ from validation.calibration.measured import CONSUL, OWN, UNSEEN, Group, read, th
 from validation.calibration.models import experiment
 
 ACCURACY, README = ROOT / "docs" / "reference" / "accuracy.md", ROOT / "README.md"
+COMPARISONS = ROOT / "validation" / "comparisons.md"
 OWN_FILES = {
     "vault-cluster": "vault.csv",
     "consul-lock": "consul_lock.csv",
@@ -70,7 +71,8 @@ def test_the_difference_between_real_runs_is_that_of_the_data() -> None:
     [pair] = repeated()
     low, high = sorted(median(failovers_ms(run)) for run in pair)
 
-    assert f"medians of {high:.0f} ms and {low:.0f} ms" in prose(ACCURACY)
+    for page in (ACCURACY, COMPARISONS):
+        assert f"medians of {high:.0f} ms and {low:.0f} ms" in prose(page)
     for page in (ACCURACY, README):
         assert re.findall(r"differ by (?:up to )?(\d+) ?%", prose(page)) == [f"{100 * (high / low - 1):.0f}"]
 
@@ -78,11 +80,11 @@ def test_the_difference_between_real_runs_is_that_of_the_data() -> None:
 def test_settings_that_were_used_for_fitting_are_not_counted_as_new() -> None:
     """A later run that repeats an experiment of failover.csv is marked, and is not counted."""
     later, again = read(UNSEEN), [second for _, second in repeated()]
-    marked = [row[4] for row in table(ACCURACY, "| members |") if "repeated" in row[2]]
+    marked = [row[4] for row in table(COMPARISONS, "| members |") if "repeated" in row[2]]
 
-    assert f"in {len(later)} more runs" in prose(ACCURACY)
+    assert f"in {len(later)} more runs" in prose(COMPARISONS)
     assert f"{len(later) - len(again)} of them have settings that are not in `failover.csv`" in prose(
-        ACCURACY
+        COMPARISONS
     )
     assert marked == [f"{median_low(failovers_ms(group)):.0f} ms" for group in again]
 
@@ -93,9 +95,18 @@ def test_measured_medians_are_those_of_the_data() -> None:
     medians = [(len(run.trials), median_low(failovers_ms(run))) for run in runs]
     known = {(str(count), f"{ms:.{1 if ms < 10 else 0}f} ms") for count, ms in medians}
     shown = {(row[1], row[2]) for row in table(ACCURACY, "| what was done |")}
-    shown |= {(row[3], row[4]) for row in table(ACCURACY, "| members |")}
+    shown |= {(row[3], row[4]) for row in table(COMPARISONS, "| members |")}
 
     assert shown <= known
+
+
+def test_the_accuracy_page_agrees_with_the_full_comparisons() -> None:
+    """The page repeats the first table without its p-values, and sums up the second in a sentence."""
+    held_out = [row[:-1] for row in table(COMPARISONS, "| what was done |")]
+    later = [abs(int(row[6].strip("% "))) for row in table(COMPARISONS, "| members |")]
+
+    assert list(table(ACCURACY, "| what was done |")) == held_out
+    assert f"simulated medians were within {max(later)} %" in prose(ACCURACY)
 
 
 def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
@@ -109,7 +120,7 @@ def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
 
 
 def test_readme_counts_the_bugs_that_were_found() -> None:
-    page = ROOT / "docs" / "reference" / "upstream-bugs.md"
+    page = ROOT / "docs" / "reference" / "bugs.md"
     rows = list(table(page, "| release | bug |"))
 
     assert [release.split()[0] for release, _, report in rows if report.startswith("[")] == ["kazoo"]

@@ -23,6 +23,7 @@ from validation.conformance import libraries
 from validation.conformance.combinations import CLIENT_GO, Combination
 from validation.conformance.machine import Program
 from validation.conformance.outcomes import recorded as recorded_outcomes
+from validation.conformance.page import with_sections
 
 NAMED = {bug.name: bug for bug in BUGS}
 SUCCESSOR, DEADLOCK = NAMED["client-go-releases-successor"], NAMED["etcd-pre-vote-deadlock"]
@@ -69,9 +70,10 @@ def test_a_symptom_tells_its_bug_from_another_failure(symptom: Any, with_it: Any
 
 
 @pytest.mark.slow
-def test_the_page_is_up_to_date() -> None:
-    """`python -m validation.bugs.page` renews it."""
-    assert page.text() == page.PAGE.read_text("utf-8")
+def test_the_pages_are_up_to_date() -> None:
+    """`python -m validation.bugs.page` renews them."""
+    assert with_sections(page.SUMMARY, page.summary) == page.SUMMARY.read_text("utf-8")
+    assert with_sections(page.DETAILS, page.bugs, page.models) == page.DETAILS.read_text("utf-8")
 
 
 @pytest.mark.slow

@@ -1,4 +1,4 @@
-"""Reproduces known bugs of the Go libraries. See docs/reference/upstream-bugs.md."""
+"""Reproduces known bugs of the Go libraries. See validation/upstream-bugs.md."""
 
 from __future__ import annotations
 

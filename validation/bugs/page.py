@@ -1,4 +1,7 @@
-"""Writes the generated sections of docs/reference/upstream-bugs.md from the catalogues. It needs no Go."""
+"""Writes the generated sections of docs/reference/bugs.md and validation/upstream-bugs.md.
+
+They come from the catalogues and the recorded results, so this needs no Go.
+"""
 
 from __future__ import annotations
 
@@ -9,9 +12,10 @@ from tests.support.paths import ROOT
 from validation.bugs.catalogue import BUGS, Bug
 from validation.bugs.found.catalogue import FINDS
 from validation.bugs.runs import Seeds, model_of, recorded, run_model
-from validation.conformance.page import renewed
+from validation.conformance.page import with_sections
 
-PAGE = ROOT / "docs" / "reference" / "upstream-bugs.md"
+SUMMARY = ROOT / "docs" / "reference" / "bugs.md"
+DETAILS = ROOT / "validation" / "upstream-bugs.md"
 NAMES = {"clientgo": "client-go", "etcdraft": "etcd", "hashicorp": "hashicorp/raft"}
 
 
@@ -21,9 +25,14 @@ def share(bug: Bug, seeds: Seeds) -> str:
 
 
 def link(title: str) -> str:
-    """Return a link to the section with this title."""
+    """Return a link from the summary to the case history with this title."""
     anchor = re.sub(r"[^\w -]", "", title).replace(" ", "-").lower()
-    return f"[{title}](#{anchor})"
+    return f"[{title}](../../validation/{DETAILS.name}#{anchor})"
+
+
+def path_of(module: str) -> str:
+    """Return the path by which a case history links to a module of `validation`."""
+    return module.removeprefix("validation.").replace(".", "/") + ".py"
 
 
 def found_summary() -> Iterator[str]:
@@ -37,18 +46,20 @@ def found_summary() -> Iterator[str]:
 def found_bugs() -> Iterator[str]:
     """Yield a section for each bug that leadersim found."""
     for find in FINDS:
-        scenario, service = find.path.relative_to(ROOT).as_posix(), find.protocol.partition(":")[0]
-        service, script = (f"../../{module.replace('.', '/')}.py" for module in (service, find.script))
+        scenario = find.path.relative_to(DETAILS.parent).as_posix()
+        service = path_of(find.protocol.partition(":")[0])
+        script = path_of(find.script)
         yield f"### {find.title}\n\n**{find.release}.** {find.description}\n"
         yield f"- **Fix.** The faulty line is `{find.faulty_line}`. {find.fix}"
-        yield f"- **Simulated.** [`{find.name}`](../../{scenario}) runs [this service]({service})."
+        yield f"- **Simulated.** [`{find.name}`]({scenario}) runs [this service]({service})."
         yield f"- **[Confirmed]({script}).** {find.confirmation}"
         yield f"- **Upstream.** {find.tracker}\n"
 
 
 def summary() -> Iterator[str]:
     """Yield a table with a row for each bug."""
-    yield from ("| library | bug | affected | runs with it | fixed | runs with it |", "|---" * 6 + "|")
+    yield "| library | bug | affected release | runs with the bug | fixed release | runs with the bug |"
+    yield "|---|---|---|---|---|---|"
     for bug in BUGS:
         releases = recorded(bug).releases
         cells = " | ".join(f"{each} | {share(bug, releases[each])}" for each in (bug.affected, bug.fixed))
@@ -81,13 +92,11 @@ def models() -> Iterator[str]:
     yield ""
 
 
-def text() -> str:
-    """Return the page with its sections renewed."""
-    page = PAGE.read_text("utf-8")
-    for section in (found_summary, found_bugs, summary, bugs, models):
-        page = renewed(page, section.__name__, section())
-    return page
+def main() -> None:
+    """Renew both pages."""
+    SUMMARY.write_text(with_sections(SUMMARY, found_summary, summary), "utf-8")
+    DETAILS.write_text(with_sections(DETAILS, found_bugs, bugs, models), "utf-8")
 
 
 if __name__ == "__main__":
-    PAGE.write_text(text(), "utf-8")
+    main()

@@ -1,12 +1,16 @@
-"""Writes the generated sections of docs/reference/accuracy.md. It needs no Go, and takes a few minutes."""
+"""Writes the generated sections of docs/reference/accuracy.md and validation/comparisons.md.
+
+It needs no Go, and takes a few minutes.
+"""
 
 from __future__ import annotations
 
 import re
 from collections import defaultdict
-from collections.abc import Iterator
+from collections.abc import Callable, Iterable, Iterator
+from pathlib import Path
 
-from sim.accuracy import KnownLimitation, load_general_limitations, load_protocols
+from sim.accuracy import Accuracy, KnownLimitation, load_general_limitations, load_protocols
 from tests.support.paths import ROOT
 from validation.conformance.build import release
 from validation.conformance.combinations import LIBRARIES
@@ -21,43 +25,71 @@ from validation.conformance.outcomes import (
     recorded,
 )
 
-PAGE = ROOT / "docs" / "reference" / "accuracy.md"
+SUMMARY = ROOT / "docs" / "reference" / "accuracy.md"
+DETAILS = ROOT / "validation" / "comparisons.md"
 
 
-def _code(names: tuple[str, ...]) -> str:
+def _code(names: Iterable[str]) -> str:
     return ", ".join(f"`{name}`" for name in names)
 
 
-def _item(deviation: KnownLimitation) -> str:
-    """Return a deviation. Its warning would repeat it, so that is left to the run and to `leadersim show`."""
-    if deviation.hides:
-        return f"- {deviation.text} *(`{deviation.name}` can hide {deviation.hides})*"
-    if deviation.warning:
-        return f"- {deviation.text} *(warning)*"
-    return f"- {deviation.text}"
+def _distinct(entries: Iterable[Accuracy]) -> list[Accuracy]:
+    """Return each entry once. Names that share an entry, such as `bully` and `ring`, each have a copy."""
+    by_names = {entry.names: entry for entry in entries}
+    return list(by_names.values())
+
+
+def _introduce(entry: Accuracy) -> str:
+    """Return the heading of a protocol, and the paragraph that says what it was compared with."""
+    return f"### {', '.join(entry.names)}\n\n**Compared with {entry.evidence}.** {entry.agreement}\n"
+
+
+def _item(limitation: KnownLimitation) -> str:
+    """Return a limitation as a list item. Its warning is left out, because it would repeat the text."""
+    if limitation.hides:
+        return f"- {limitation.text} *(`{limitation.name}` can hide {limitation.hides})*"
+    if limitation.warning:
+        return f"- {limitation.text} *(warning)*"
+    return f"- {limitation.text}"
+
+
+def evidence() -> Iterator[str]:
+    """Yield a short entry for each protocol, which names the limitations that can change a verdict."""
+    for entry in _distinct(load_protocols().values()):
+        yield _introduce(entry)
+        unchecked = [name for name, preset in entry.presets.items() if not preset.compared_with]
+        if entry.compared_with and unchecked:
+            yield f"These presets were not compared: {_code(unchecked)}.\n"
+        hiding = {limitation.name for limitation in entry.deviations if limitation.hides}
+        if hiding:
+            yield f"Limitations that can change a verdict: {_code(sorted(hiding))}."
+        anchor = "-".join(entry.names)
+        yield f"See [all known limitations](../../validation/{DETAILS.name}#{anchor}).\n"
 
 
 def models() -> Iterator[str]:
-    """Yield the lines about each protocol and its presets. A deviation that several have is listed once."""
-    entries = {accuracy.names: accuracy for accuracy in load_protocols().values()}.values()
+    """Yield the full entry of each protocol. A limitation that several protocols share is listed once."""
+    entries = _distinct(load_protocols().values())
     owners: dict[str, list[tuple[str, ...]]] = defaultdict(list)
-    for each in entries:
-        for deviation in each.deviations:
-            owners[_item(deviation)].append(each.names)
-    for each in entries:
-        yield f"### {', '.join(each.names)}\n\n**Compared with {each.evidence}.** {each.agreement}\n"
-        if each.presets:
+    for entry in entries:
+        for limitation in entry.deviations:
+            owners[_item(limitation)].append(entry.names)
+
+    for entry in entries:
+        yield _introduce(entry)
+        if entry.presets:
             yield from ("| preset | compared with | agreement |", "|---|---|---|")
-            for preset in {preset.names: preset for preset in each.presets.values()}.values():
+            for preset in _distinct(entry.presets.values()):
                 yield f"| {_code(preset.names)} | {preset.evidence} | {preset.agreement} |"
             yield ""
-        own = [item for item in map(_item, each.deviations) if len(owners[item]) == 1]
+        own = [item for item in map(_item, entry.deviations) if len(owners[item]) == 1]
         yield "Known limitations of the model:\n"
         yield from own
-        if len(own) < len(each.deviations):
-            yield "- Those that it [shares with other models](#shared-deviations)."
+        if len(own) < len(entry.deviations):
+            yield "- Those that it [shares with other models](#shared-limitations)."
         yield ""
-    yield "### Shared deviations\n\nAll protocols:\n"
+
+    yield "### Shared limitations\n\nAll protocols:\n"
     yield from map(_item, load_general_limitations())
     shared: dict[str, list[str]] = defaultdict(list)
     for item, groups in owners.items():
@@ -97,12 +129,18 @@ def renewed(text: str, section: str, lines: Iterator[str]) -> str:
     return text
 
 
-def main() -> None:
-    """Renew the page."""
-    text = PAGE.read_text("utf-8")
-    for section in (models, known, results):
+def with_sections(page: Path, *sections: Callable[[], Iterator[str]]) -> str:
+    """Return the text of a page with these sections renewed. Each function is named after its section."""
+    text = page.read_text("utf-8")
+    for section in sections:
         text = renewed(text, section.__name__, section())
-    PAGE.write_text(text, "utf-8")
+    return text
+
+
+def main() -> None:
+    """Renew both pages."""
+    SUMMARY.write_text(with_sections(SUMMARY, evidence), "utf-8")
+    DETAILS.write_text(with_sections(DETAILS, models, known, results), "utf-8")
 
 
 if __name__ == "__main__":

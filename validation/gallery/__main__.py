@@ -1,6 +1,6 @@
 """Libraries that elect leaders, as their documentation uses them and hardened, under three faults.
 
-`make -C validation gallery` runs them all, in minutes, and writes the table in docs/reference/gallery.md.
+`make -C validation gallery` runs them all, in minutes, and writes the table in validation/gallery.md.
 """
 
 from __future__ import annotations
@@ -13,7 +13,7 @@ import leadersim
 from analysis.formatting import format_duration
 from tests.support.paths import ROOT
 
-PAGE = ROOT / "docs" / "reference" / "gallery.md"
+PAGE = ROOT / "validation" / "gallery.md"
 FAULTS = {
     "killed": {"crash": "leader", "restart_after": "5s"},
     # Longer than every lease, but over before Linux gives up the data of a closed connection.

@@ -9,7 +9,8 @@ import pytest
 
 import leadersim
 from sim.trace.records import Violated
-from validation.gallery.__main__ import FAULTS, PAGE, ROWS, Row, cell, scenario
+from tests.support.paths import ROOT
+from validation.gallery.__main__ import FAULTS, ROWS, Row, cell, scenario
 
 FAULT = {"at": "15s..20s", "isolate": "leader", "for": "20s"}
 SHORT = {"duration": "45s"}
@@ -56,7 +57,7 @@ def test_a_library_survives_a_crash_a_stop_a_partition_and_a_pause(row: Row) -> 
 def test_each_service_has_30_lines_at_most() -> None:
     """Less than that would make nobody write one."""
     for row in ROWS:
-        file = PAGE.parents[2] / f"validation/gallery/{row.module.replace('.', '/')}.py"
+        file = ROOT / f"validation/gallery/{row.module.replace('.', '/')}.py"
         assert len(file.read_text("utf-8").splitlines()) <= 30, file
 
 

@@ -1,4 +1,4 @@
-"""Repeats the bugs that leadersim found in Python libraries. See docs/reference/upstream-bugs.md."""
+"""Repeats the bugs that leadersim found in Python libraries. See validation/upstream-bugs.md."""
 
 from __future__ import annotations
 
