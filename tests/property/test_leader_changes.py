@@ -41,7 +41,7 @@ def comparable_times(ours: Metrics, theirs: Metrics) -> tuple[list[float], list[
     """Return the election times of two runs, without the changes that both time from the last contact.
 
     That estimate moves with a single message, with the latest fault if the leader needs no contact, and with
-    whether the workload shows that its log has stalled. docs/concepts/measure.md lists these limits.
+    whether the workload shows that its log has stalled. docs/reference/rules.md lists these limits.
     """
     changes = [[each for each in run.facts.leader_changes if each.new] for run in (ours, theirs)]
     pairs = enumerate(zip(*changes, strict=False))

@@ -3,7 +3,7 @@
 It knows who claimed to lead, which processes ran, when faults struck, when each request was sent and how it
 ended, and what arrived at the stores and subscribers. All times are true. It knows nothing of quorums or
 readiness, and shares no code with the measurements or with the checkers of the workloads. It is written from
-the definitions in docs/concepts/measure.md, and must stay independent of their implementation.
+the definitions in docs/reference/rules.md, and must stay independent of their implementation.
 """
 
 from __future__ import annotations

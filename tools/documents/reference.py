@@ -194,7 +194,7 @@ def describe_metrics() -> Iterator[str]:
     yield "# Metrics and properties\n"
     yield "These are the names of the metrics in `expect:`, in `--json` output and in tables."
     yield "In the name of a column, each dot becomes an underscore."
-    yield "[How results are measured](../concepts/measure.md) explains how they relate to each other.\n"
+    yield "[Understanding the results](../concepts/measure.md) explains how they relate to each other.\n"
     yield "Availability and downtime cover the *measurement period*. It starts after the warm-up or, in a run"
     yield "without one, when the first leader can serve clients. It ends at the scenario's `duration`."
     for heading, detailed in (("Main metrics", False), ("Detailed metrics", True)):
