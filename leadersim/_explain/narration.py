@@ -252,18 +252,20 @@ def _step(repetitions: Sequence[Sequence[_Clause]]) -> ChainStep:
     span = (repetitions[-1][0].at_ns - clause.at_ns) / SECOND
     merged = {"node": clause.node, "repeated_by": sorted(set(again)), "repetitions": len(again), "span": span}
     if again:
-        text += fill(_likewise(clause.node, again) + (" within {span:seconds}" if span else ""), merged)
+        text += fill(_describe_repetitions(clause.node, again), merged)
+    if again and span:
+        text += fill(" within {span:seconds}", merged)
     fields = {name: value for each in first for name, value in each.fields.items()}
     return ChainStep(clause.at_ns, clause.key, text, fields | merged, position=clause.position)
 
 
-def _likewise(first: str, again: Sequence[str]) -> str:
+def _describe_repetitions(first: str, again: Sequence[str]) -> str:
     """Return the words for the nodes that repeated a step of `first`. Their numbers may have differed."""
     if set(again) == {first}:
-        return "; likewise {repetitions:more time|more times}"
+        return "; this happened {repetitions:more time|more times}"
     if len(set(again)) == len(again) and first not in again:
-        return "; likewise {repeated_by:and}"
-    return "; likewise {repeated_by:and}, {repetitions:more time|more times}"
+        return "; the same happened on {repeated_by:and}"
+    return "; this happened {repetitions:more time|more times} on {repeated_by:and}"
 
 
 def is_minor(step: ChainStep) -> bool:

@@ -90,7 +90,7 @@ function cutsOf({ client_cuts, end }: Drawing, { members }: Victim): Band[] {
   if (others.some((other) => JSON.stringify(other) !== JSON.stringify(changes))) return [];
   return changes.flatMap(({ from, peers }, i) => {
     const to = changes[i + 1]?.from ?? end;
-    return peers.length && to > from ? [{ from, to, labels: [`cut off from ${peers.join(', ')}`, 'cut off'] }] : [];
+    return peers.length && to > from ? [{ from, to, labels: [`cannot reach ${peers.join(', ')}`, 'partitioned'] }] : [];
   });
 }
 

@@ -119,7 +119,7 @@ def test_whoever_is_harmed_has_a_lane(browser: Any, server: PlayServer) -> None:
     for name in ("client c1", "client c2"):
         lane = opened.page.locator(".victim", has=opened.page.locator(".name", has_text=name))
         assert lane.locator(".harm text").text_content() == "configurations out of order"
-        assert lane.locator(".cut text").text_content().startswith("cut off from n")
+        assert lane.locator(".cut text").text_content().startswith("cannot reach n")
 
 
 def test_a_lesson_follows_the_ordinary_controls_and_the_history(browser: Any, server: PlayServer) -> None:

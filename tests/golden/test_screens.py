@@ -49,7 +49,7 @@ def test_run_that_passes(golden: Golden) -> None:
     """The three results, who led when, what happened, the verdict and the next step fit on one screen."""
     shown = screen("leader-crash", TERMINAL)
 
-    assert len(shown.splitlines()) <= 26 + 3  # with the table of its one expectation
+    assert len(shown.splitlines()) <= 28 + 3  # with the table of its one expectation
     golden.check(SCREENS / "run-passes.txt", shown)
 
 

@@ -169,7 +169,7 @@ function eventsOf(recording: Recording): RunEvent[] {
     ...firstHarmful(animation.writes).map(([resource, node, at, , isAccepted]) =>
       ({ at, text: `${nameOf(resource)} ${isAccepted ? 'accepts a stale write' : 'rejects a write'} from ${node}` })),
     ...[...groupBy(drawing.anomalies, ([, what, victim]) => linkOf(what, victim)).values()].map(([[at, what, victim]]) =>
-      ({ at, text: victim ? `Harm to ${nameOf(victim)}: ${what}` : `Harm: ${what}` })),
+      ({ at, text: victim ? `Problem at ${nameOf(victim)}: ${what}` : `Problem: ${what}` })),
   ];
   return events.filter(({ at }) => 0 <= at && at <= drawing.end).sort((a, b) => a.at - b.at);
 }
@@ -194,7 +194,7 @@ function describeLinks(directed: [string, string][], isCut: boolean): string {
   if (directed.length === 1) return `The link from ${ends.join(' to ')} is ${done}`;
   if (ends.length === 2) return `The link between ${ends.sort().join(' and ')} is ${done}`;
   const common = ends.find((node) => directed.every((link) => link.includes(node)));
-  if (common) return isCut ? `${common} is cut off` : `${common} is connected again`;
+  if (common) return isCut ? `${common} is partitioned` : `${common} is connected again`;
   return isCut ? 'The network is partitioned' : 'The partition heals';
 }
 
@@ -204,7 +204,7 @@ function faultEvents({ links, changes }: Drawing): RunEvent[] {
     ...changes.flatMap(([node, what, at, value], i) => {
       if (what === 'condition') return at ? [{ at, text: `${nameOf(node)} is ${value || 'running'}` }] : [];
       const before = changes.slice(0, i).findLast((change) => change[0] === node && change[1] === what)?.[3] ?? 1;
-      return value === before ? [] : [{ at, text: `The clock of ${node} runs at ${+(100 * Number(value)).toFixed(2)} % of the true rate` }];
+      return value === before ? [] : [{ at, text: `The clock of ${node} runs at ${+(100 * Number(value)).toFixed(2)} % of normal speed` }];
     }),
   ];
 }
