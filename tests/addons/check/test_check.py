@@ -82,35 +82,35 @@ def read_folder(folder: str) -> dict[Path, str]:
 
 
 @pytest.mark.slow
-def test_scenarios_of_two_checks_are_never_mixed(run: Run) -> None:
+def test_scenarios_of_two_checks_are_never_mixed(run_check: Run) -> None:
     Path("out").mkdir()
     Path("out/mine.yaml").write_text("duration: 1s\nprotocol: raft")
-    assert run("kubernetes", "-o", "out")[0] == 0
-    assert run("kubernetes", "--rtt", "2ms", "-o", "out")[0] == 0  # replaces every file
+    assert run_check("kubernetes", "-o", "out")[0] == 0
+    assert run_check("kubernetes", "--rtt", "2ms", "-o", "out")[0] == 0  # replaces every file
     before = read_folder("out")
 
     # One replica has no machine-dead.yaml, and each of two elections has a subfolder.
-    assert run("kubernetes", "--members", "1", "-o", "a.md", "-o", "out")[0] == 2
+    assert run_check("kubernetes", "--members", "1", "-o", "a.md", "-o", "out")[0] == 2
     Path("b.yaml").write_text(timed_deployment("cart"))
     with pytest.raises(UserError, match="earlier check"):
         leadersim.check(["a.yaml", "b.yaml"]).save("out")
     assert (read_folder("out"), Path("a.md").exists()) == (before, False)
 
-    assert run("a.yaml", "b.yaml", "-o", "both")[0] == 0
-    assert run("a.yaml", "-o", "both")[0] == 2
+    assert run_check("a.yaml", "b.yaml", "-o", "both")[0] == 0
+    assert run_check("a.yaml", "-o", "both")[0] == 2
 
 
 @pytest.mark.slow
 @pytest.mark.parametrize("is_edited", [True, False])
-def test_a_scenario_that_the_user_wrote_or_edited_is_not_replaced(run: Run, is_edited: bool) -> None:
+def test_a_scenario_that_the_user_wrote_or_edited_is_not_replaced(run_check: Run, is_edited: bool) -> None:
     Path("out").mkdir()
     if is_edited:
-        run("kubernetes", "-o", "out")
+        run_check("kubernetes", "-o", "out")
     with Path("out/machine-dead.yaml").open("a") as file:
         file.write("expect: {failover_time: < 30s}\n")
     before = read_folder("out")
 
-    assert (run("kubernetes", "-o", "out")[0], read_folder("out")) == (2, before)
+    assert (run_check("kubernetes", "-o", "out")[0], read_folder("out")) == (2, before)
 
 
 @pytest.mark.slow
