@@ -15,7 +15,7 @@
 #   warning  which result is off, in which direction, and by how much if that is known
 #   when     the condition under which a run gets that warning
 #   hides    the harm that the real system could do and the model omits; left out if a figure is only too pessimistic.
-#            A run that would pass is then inconclusive, unless its scenario accepts the deviation. For "any harm",
+#            A run that would pass is then inconclusive, unless its scenario accepts the deviation. For "any problem",
 #            "split brain", "stale writes", "stale reads" and "a lasting outage" that is always so. "outages", which
 #            include lost leaderships, count only if `expect:` limits a figure that is not about safety, and "a slow
 #            handover" only if it limits `handover_time`, the downtime or the availability
@@ -145,7 +145,7 @@ protocols:
           nearly always have something to write.
         name: idle-disk
         when: {fault: [idle slow disk], of: server, run: [no clients]}
-        hides: any harm
+        hides: any problem
         warning: Nothing was written while the disk was slow, so the fault tested nothing. To add writes, use the
           workload database-primary.
       - text: Only the fsync of the write-ahead log takes time. The backend's commit, compaction and defragmentation do
@@ -199,13 +199,13 @@ protocols:
           real etcd nearly always has other clients that write.
         name: idle-disk
         when: {fault: [idle slow disk], of: server, settings: {write_interval: [0]}}
-        hides: any harm
+        hides: any problem
         warning: "Nothing was written while the disk was slow, so the fault tested nothing. If other clients write to
           your etcd, add `write_interval: 1s` to the protocol."
       - text: A run ends after its duration, even if a disk still hangs.
         name: unfinished-stall
         when: {run: [stalled at the end], settings: {ensure_leadership: [never]}}
-        hides: any harm
+        hides: any problem
         warning: A disk was still stalled when the run ended. In this release of etcd, a deposed leader revokes all
           leases when its disk recovers. To see that, make the run last longer than the stall.
       - &etcd-renewals
@@ -344,7 +344,7 @@ protocols:
           have other clients that write.
         name: idle-disk
         when: {fault: [idle slow disk], of: server}
-        hides: any harm
+        hides: any problem
         warning: "Nothing was written while the disk was slow, so the fault tested nothing. A standby writes when it
           starts, so add `crash: a follower` with `for: 100ms` soon after the disk becomes slow."
       - text: The servers have the known limitations of `hashicorp-raft`, and always exchange datagrams among
@@ -618,7 +618,7 @@ protocols:
         text: Without a workload the database is empty.
         name: no-data
         when: {fault: [wipe], of: leader, run: [no clients]}
-        hides: any harm
+        hides: any problem
         warning: No client wrote any data, so the run cannot show which writes are lost when the primary's disk is
           wiped. To add writes, use the workload database-primary.
       - text: Every process has its own machine, unless `machines` lists a sentinel with a Redis server.
@@ -666,7 +666,7 @@ protocols:
       - text: Faults of PostgreSQL's disk have no effect.
         name: postgres-disk
         when: {fault: [disk, slow disk], of: contender}
-        hides: any harm
+        hides: any problem
         warning: The results are too optimistic, because a faulty disk has no effect on the simulated PostgreSQL. To
           make a member hang, use `pause` or `freeze`.
       - text: The DCS runs with default settings and without TLS. Patroni on ZooKeeper was not measured.
@@ -680,25 +680,25 @@ protocols:
       - text: Consul as the DCS is refused, unless `store` names a substitute. `check` uses etcd.
         name: other-dcs
         when: {settings: {configured_store: [consul]}}
-        hides: any harm
+        hides: any problem
         warning: Patroni on Consul is not simulated, so your settings ran on another DCS. Failover times, outages and
           the writes lost in a partition may differ in either direction.
       - text: The Kubernetes API as the DCS is also refused, unless `store` names a substitute.
         name: other-dcs
         when: {settings: {configured_store: [kubernetes]}}
-        hides: any harm
+        hides: any problem
         warning: Patroni on the Kubernetes API is not simulated, so your settings ran on another DCS. Failover times,
           outages and the writes lost in a partition may differ in either direction.
       - text: Patroni's own Raft and Exhibitor are also refused, unless `store` names a substitute.
         name: other-dcs
         when: {settings: {configured_store: [raft, exhibitor]}}
-        hides: any harm
+        hides: any problem
         warning: Patroni on its own Raft or on Exhibitor is not simulated, so your settings ran on another DCS.
           Failover times, outages and the writes lost in a partition may differ in either direction.
       - text: The section `etcd`, which selects etcd's API v2, is simulated as `etcd3`.
         name: other-dcs
         when: {settings: {configured_store: [etcd]}}
-        hides: any harm
+        hides: any problem
         warning: Patroni on etcd's API v2 is not simulated, so your settings ran on another DCS. Failover times,
           outages and the writes lost in a partition may differ in either direction.
       - text: Callbacks, scripts, WAL archives, logical slots and cascading standbys are left out. Citus and standby

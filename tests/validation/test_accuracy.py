@@ -47,7 +47,7 @@ def test_the_summary_explains_every_limitation_that_can_change_a_verdict() -> No
     for protocol in load_protocols():
         for limitation in list_limitations(protocol):
             if limitation.hides:
-                expected.add((limitation.name, limitation.hides.replace("any harm", "any problem")))
+                expected.add((limitation.name, limitation.hides))
 
     rows = re.findall(r"^\| `([\w-]+)` \| ([a-z ]+) \|", page.SUMMARY.read_text("utf-8"), re.MULTILINE)
 
