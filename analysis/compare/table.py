@@ -18,11 +18,12 @@ from analysis.compare.cases import NOT_RUN, Cases, describe_cases
 from analysis.compare.dimensions import find_varied_dimensions
 from analysis.compare.three_results import (
     election_time,
-    find_slowest_cause,
     format_availability,
     format_election_time,
     format_rejections,
     format_split_brain_length,
+    is_election_blocked,
+    is_same_leader_elected,
     per_run,
 )
 from analysis.confidence import FEWEST_FOR_A_MEAN
@@ -195,20 +196,10 @@ def _format_election_cell(summary: Summary, interval: tuple[float, float] | None
 
 def _mark_election_time(summary: Summary) -> list[str]:
     """Return the marks of an election time that cannot be compared with that of a plain failover."""
-    slowest = find_slowest_cause(summary)
-    if slowest is None:
-        return []
-    elections = []
-    for change in summary.rows("leader_changes"):
-        line = change["fault"], change["blocked_time"] > 0, change["from_last_contact"]
-        if line == (slowest.fault, slowest.blocked, slowest.from_last_contact) and not change["planned"]:
-            elections.append(change)
-    reelections = sum(change["new_leader"] == change["old_leader"] for change in elections)
-
     marks = []
-    if slowest.blocked:  # the wait decides the time, whoever wins afterwards
+    if is_election_blocked(summary):
         marks.append(_BLOCKED)
-    elif 2 * reelections >= len(elections):
+    if is_same_leader_elected(summary):
         marks.append(_SAME_LEADER)
     if len(summary.times("election_time")) > 1:
         marks.append(_SEVERAL_CAUSES)

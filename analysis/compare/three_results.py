@@ -29,17 +29,37 @@ def election_time(runs: Runs) -> Spread | None:
     """Return the median election time with its confidence interval, or None if no leader was replaced."""
     median = runs.typical("election_time")
     longest = runs.percentile("election_time", "max")
-    slowest = find_slowest_cause(runs)
+    slowest = _find_slowest_cause(runs)
     if median is None or longest is None or slowest is None:
         return None
     shortest = min(row.observations[0].value for row in runs.times("election_time"))
     return Spread(median, shortest, longest, None if median.censored else _get_interval(slowest.median))
 
 
-def find_slowest_cause(runs: Runs) -> Distribution | None:
+def _find_slowest_cause(runs: Runs) -> Distribution | None:
     """Return the election times whose median is shown, or None if no leader was replaced."""
     causes = runs.frequent("election_time")
     return max(causes, key=lambda row: row.percentile("p50") or Observed(0), default=None)
+
+
+def is_election_blocked(runs: Runs) -> bool:
+    """Return whether the median election time includes a wait during which no election was possible."""
+    slowest = _find_slowest_cause(runs)
+    return slowest is not None and slowest.blocked
+
+
+def is_same_leader_elected(runs: Runs) -> bool:
+    """Return whether the old leader won at least half of the elections behind the median election time."""
+    slowest = _find_slowest_cause(runs)
+    if slowest is None or slowest.blocked:  # the wait decides the time, whoever wins afterwards
+        return False
+    elections = []
+    for change in runs.rows("leader_changes"):
+        cause = change["fault"], change["blocked_time"] > 0, change["from_last_contact"]
+        if cause == (slowest.fault, slowest.blocked, slowest.from_last_contact) and not change["planned"]:
+            elections.append(change)
+    reelections = sum(change["new_leader"] == change["old_leader"] for change in elections)
+    return 2 * reelections >= len(elections)
 
 
 def split_brain_time(runs: Runs) -> Spread | None:

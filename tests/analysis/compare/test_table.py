@@ -103,6 +103,20 @@ def test_an_election_time_that_is_no_plain_failover_has_a_footnote(
 
 
 @pytest.mark.slow
+@pytest.mark.parametrize(
+    ("run", "remark"),
+    [
+        (BLOCKED, "For A, the election time includes a wait"),
+        (REELECTED, "For A, the same node became leader"),
+    ],
+)
+def test_the_plot_also_says_which_election_time_is_no_plain_failover(run: list[Record], remark: str) -> None:
+    sweep = Sweep([configure("x", "A", run), configure("x", "B", failover(S))])
+    texts = [text.get_text() for text in plots.comparison(sweep).figure.texts]
+
+    assert remark in " ".join(" ".join(texts).split())
+
+
 def test_the_table_the_frame_and_the_plot_show_the_same_statistics() -> None:
     """The elections take 1, 1, 1 and 5 s. The fifth run has 3 s of split brain, and no downtime."""
     runs = [failover(S), failover(S), failover(S), failover(5 * S), SPLIT]
