@@ -85,11 +85,11 @@ _SYNONYMS = {
     "late_starts": "late_jobs",
     "updates_overwritten": "overwritten_updates",
     "two_in_critical_section": "overlaps_in_the_critical_section",
-    "missed_notifications": "overlong_waits_for_the_lock",
+    "missed_notifications": "long_waits_for_the_lock",
     "duplicate_numbers": "reused_configuration_numbers",
     "older_after_newer": "configurations_out_of_order",
     "admitted_over_limit": "requests_over_the_limit",
-    "refused_below_limit": "needless_refusals",
+    "refused_below_limit": "requests_refused_below_the_limit",
 }
 _TYPO_SIMILARITY = 0.75
 """Less similar words are different words, such as `every` and `retry`."""
