@@ -35,12 +35,13 @@ class SynchronousStandbys(NamedTuple):
 
 @dataclass(frozen=True, slots=True)
 class ElectionBlocked:
-    """Why nobody can be elected.
+    """The reason why no leader can be elected, as `QuorumRules.election_blocked` returns it.
 
     Attributes:
         reason: "no candidate" if no contender that may be elected is running, "no quorum" if none reaches a
-            majority of several servers, and "no server" if another server that it needs is missing.
-        explanation: A sentence for the user, if a setting is responsible.
+            majority of several servers, and "no server" if the election needs some other server that is
+            unavailable, such as the only lock server.
+        explanation: If a setting prevents the election, a sentence that tells the user so.
 
     Example:
         >>> from leadersim.protocol import ElectionBlocked
@@ -59,17 +60,21 @@ class ClusterView:
     Attributes:
         contenders: The nodes that compete for the leadership.
         servers: The nodes that decide who leads. They may be the contenders themselves.
-        voters: The sets of servers of which a majority is needed. There are two during a membership change.
+        voters: A collection of sets of voting servers. A leader needs a majority of each set. There is
+            normally one set, but there are two during a membership change.
         running: The nodes whose process is neither down nor paused.
         blocked: The nodes that wait for a stalled disk.
-        without_daemon: The nodes on which one of several programs is down or paused.
+        without_daemon: The nodes that run several programs, such as Patroni and PostgreSQL, of which one is
+            down or paused.
         cut: The directed links that deliver nothing, as pairs of source and target.
         primaries: The current leaders among the servers of a separate lock service, such as ZooKeeper.
         obstacles: For each replica whose data forbids its promotion, the reason: "no data", "lag",
             "old timeline", "not a member" or "link down".
-        synchronous: The recorded `primary`, its synchronous `standbys` and their `quorum`, if there are any.
-        log_ends: The term and the index of the last entry in each running server's log. It is filled only if
-            some contender is `never_elected`, since otherwise the server with the best log can win.
+        synchronous: With synchronous replication, an object that holds the `primary`, its synchronous
+            `standbys` and their `quorum`, as the protocol last recorded them. Otherwise None.
+        log_ends: The term and the index of the last entry in each running server's log. It is empty unless
+            `QuorumRules.never_elected` names a contender. Only then do the logs matter, because the server
+            with the newest log may be one that cannot be elected.
 
     Example:
         >>> from leadersim.protocol import ClusterView
@@ -104,7 +109,7 @@ class ClusterView:
         """Return the servers to which a node is connected, whether or not they are running.
 
         Args:
-            node: Any node. A server counts itself.
+            node: Any node. If it is a server, the result includes the node itself.
         """
         if not self.cut:
             return set(self.servers)
@@ -119,11 +124,13 @@ class QuorumRules:
     Subclass this if your protocol has other rules.
 
     Attributes:
-        needed_to_serve: Whether a leader can do nothing without its quorum, as in Zab, so that a replaced
-            leader is harmless unless it writes to an external store. A replicated log implies this. Otherwise
-            a leader acts alone, as the holder of a lease does, and two running leaders are split brain.
-        never_elected: The contenders that a setting keeps from being elected.
-        setting: That setting, such as "priority 0".
+        needed_to_serve: Whether a leader needs its quorum for everything that it does, as in Zab. If so, an
+            old leader that has been replaced is harmless, unless it writes to an external store. This is
+            assumed for any protocol with a replicated log. If false, a leader can act alone, as the holder of
+            a lease does, so two running leaders count as split brain.
+        never_elected: The names of the contenders that are configured never to become leader.
+        setting: The setting that excludes the `never_elected` contenders, as messages should name it, such as
+            "priority 0".
 
     Example:
         >>> from leadersim.protocol import ClusterView, QuorumRules
@@ -138,12 +145,12 @@ class QuorumRules:
     setting: str = ""
 
     servers_have_leader: ClassVar[bool] = True
-    """Whether the servers of a service have a leader of their own. If not, `service leader` selects any."""
+    """Whether the lock servers elect their own leader. If not, `service leader` is any running server."""
     _CANDIDATE: ClassVar[str] = "server that may lead"
 
     @property
     def is_synchronous(self) -> bool:
-        """Whether a primary with replicas is replaced only by one that has all its confirmed writes."""
+        """Whether a replica is promoted only if it has every write that the old primary confirmed."""
         return False
 
     def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
@@ -151,8 +158,8 @@ class QuorumRules:
 
         Args:
             view: The state of the cluster.
-            node: Any contender or server. A server is among `servers` itself.
-            servers: The servers.
+            node: Any contender or server. If it is a server, `servers` includes it.
+            servers: The names of the servers that `node` can reach directly.
         """
         if node not in view.servers:
             return bool(servers)
@@ -250,7 +257,8 @@ class QuorumRules:
         """Return whether the protocol guarantees a leader if the cluster stays in this state.
 
         Args:
-            view: The state of the cluster. It has no `primaries`, since choosing one is part of the recovery.
+            view: The state of the cluster. Its `primaries` is empty, because the servers may have to elect a
+                new leader of their own in order to recover.
         """
         return self.election_blocked(view) is None
 
@@ -272,7 +280,7 @@ class NoQuorum(QuorumRules):
     """
 
     def can_remain_leader(self, view: ClusterView, node: str) -> bool:
-        """Return whether most nodes are connected to the leader, counting nodes that are down.
+        """Return whether the leader's links to a majority of the nodes work, even if those nodes are down.
 
         Args:
             view: The state of the cluster.
@@ -281,7 +289,7 @@ class NoQuorum(QuorumRules):
         return self.is_quorum(view, node, view.connected_servers(node))
 
     def election_blocked(self, view: ClusterView) -> ElectionBlocked | None:
-        """Return a reason only if no contender that may be elected is working.
+        """Return None if any contender that may be elected is working, and otherwise an `ElectionBlocked`.
 
         Args:
             view: The state of the cluster.
@@ -302,7 +310,7 @@ class IndependentServers(QuorumRules):
         needed_to_serve: As in `QuorumRules`.
         never_elected: As in `QuorumRules`.
         setting: As in `QuorumRules`.
-        needed: The number of servers.
+        needed: How many servers a contender must reach in order to lead.
 
     Example:
         >>> from leadersim.protocol import ClusterView, IndependentServers
@@ -317,12 +325,12 @@ class IndependentServers(QuorumRules):
     servers_have_leader = False
 
     def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
-        """Return whether there are `needed` servers.
+        """Return whether `servers` has at least `needed` members.
 
         Args:
             view: The state of the cluster.
             node: Any contender or server.
-            servers: The servers.
+            servers: The names of the servers that `node` can reach directly.
         """
         return len(servers) >= self.needed
 
@@ -336,7 +344,7 @@ class IndependentServers(QuorumRules):
         return self.is_quorum(view, node, view.connected_servers(node) & view.running)
 
     def is_partitioned(self, view: ClusterView, node: str) -> bool:
-        """Return whether it is connected to too few servers.
+        """Return whether `node` is connected to fewer than `needed` servers.
 
         Args:
             view: The state of the cluster.

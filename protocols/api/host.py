@@ -23,11 +23,11 @@ SECOND = 1000 * MS
 """One second, in nanoseconds."""
 
 Handler = Callable[[NodeId, Any], None]
-"""Called with the sender and the message. Each handler takes only its own class of messages."""
+"""The type of a function in `Process.handlers`. It is called with the sender's name and the message."""
 
 
 class Process(Protocol):
-    """One incarnation of a node's program. Every restart creates a new instance.
+    """A node's program, from its start until it exits or crashes. Every restart creates a new instance.
 
     Only `handlers` and `start` are required. The optional abilities are:
 
@@ -35,7 +35,8 @@ class Process(Protocol):
     - `leads()` (`SupportsLeads`): check the leadership before acting.
     - `resign()` (`SupportsResign`): give up the leadership.
     - `campaign()` (`SupportsCampaign`): start an election on command.
-    - `stays_out_of(term)` (`MayLagBehind`): be exempt from catching up with a leader.
+    - `stays_out_of(term)` (`MayLagBehind`): say that the process cannot follow a leader, so that this is not
+      reported as a failure.
     - `reads_alone()` (`LeaseReader`): answer reads under a lease.
     - `unsynced()` (`UsesPageCache`): write to files without waiting for the disk.
     - `control(daemon, action)` (`RunsDaemons`): let a fault hit one of several programs.
@@ -46,8 +47,8 @@ class Process(Protocol):
     def handlers(self) -> Mapping[type, Handler]:
         """The handler of each message class, called as `handler(source, message)`.
 
-        It is read once, before `start`. Messages of other classes are ignored. A handler cannot wait, so
-        it may have neither `yield` nor `async def`; see `ScriptRunner`.
+        It is read once, before `start`. Messages of other classes are ignored. A handler cannot wait, so it
+        must not use `yield` or `async def`. For code that has to wait, use a `ScriptRunner`.
         """
 
     def start(self) -> None:
@@ -68,11 +69,11 @@ class Host(Protocol):
 
     @property
     def random(self) -> Random:
-        """The random stream of this node."""
+        """This node's random number generator. Use it instead of `random`, so that runs are reproducible."""
 
     @property
     def instance_id(self) -> int:
-        """An arbitrary number below 2**51 that changes widely, up or down, each time the process restarts.
+        """An arbitrary number below 2**51. After each restart, the process gets a very different one.
 
         Use it as the start of a counter if your IDs must stay unique across restarts. `now` is not suitable
         for that, because it starts again when the machine reboots.
@@ -167,7 +168,8 @@ class Host(Protocol):
     def measure(self, name: str, value: float) -> None:
         """Record a value of your own, such as an adaptive timeout, for `Result.measurements`.
 
-        The time and the node are recorded with it. Measuring changes neither the run nor its digest.
+        The time and the node are recorded with it. Measuring changes neither the run nor its digest (the hash
+        that identifies its events).
 
         Args:
             name: What is measured, such as "timeout".
@@ -181,18 +183,21 @@ class Host(Protocol):
         """Record what this process is doing and why, so that `leadersim explain` can show it.
 
         This does not affect the run, and is normally recorded only at trace level `full`. Call it before the
-        `lead` or `follow` that it explains. Steps that differ only in their node or their numbers are shown
-        once, with a count. As an exception, a step whose only placeholder and value is `lasts_ns` is recorded
-        at every trace level, and is shown in the description of an outage.
+        `lead` or `follow` that it explains. Each call becomes one step of the explanation. Steps that differ
+        only in their node or their numbers are shown once, with a count. If the only value that you pass is
+        `lasts_ns`, and the sentence has a placeholder for it, the step is recorded at every trace level. It
+        then also appears in the description of an outage.
 
         Args:
-            sentence: A constant text in the past tense, without the node as its subject, and with a
-                placeholder for each value to show: "heard nothing from {leader} for {silence_ns}".
-            **values: Texts, such as the names of nodes, numbers, or lists of texts. A name that ends in `_ns`
-                is a duration in nanoseconds. `lasts_ns` is how long the effect of the step lasts, as with a
-                back-off, or None for until the next election. A step from before an incident is shown if its
-                effect lasts into the incident. If you pass `session`, the placeholder `{client}` is filled
-                with that session's client, as reported by the note "session_granted".
+            sentence: What the node did, in the past tense and without the node's name. Use a placeholder for
+                each value instead of formatting the text yourself, as in "heard nothing from {leader} for
+                {silence_ns}".
+            **values: The value of each placeholder: a string, a number or a list of strings. A name that ends
+                in `_ns` is a duration in nanoseconds. `lasts_ns` is how long the effect of the step lasts, as
+                with a back-off. Pass None if the effect lasts until the next election. A step from before an
+                incident is shown if its effect lasts into the incident. If you pass `session`, the
+                placeholder `{client}` is filled with that session's client, as reported by the note
+                "session_granted".
         """
 
     @property
@@ -339,16 +344,17 @@ class KeepsLog(Protocol):
 
     @property
     def log(self) -> ReplicatedLog:
-        """The log. If clients write to it, a new leader counts as available only after its first commit."""
+        """The node's log. If clients write to it, a new leader is available only after its first commit."""
 
 
 class SupportsLeads(Protocol):
     """A process that can check whether it still leads, as an application would before it acts.
 
-    Without this method, a process leads from its call of `Host.lead` until its call of `Host.follow`. With
-    it, a leader does not count towards split brain while its check fails. The simulator may call the method
-    after any step. The invariants ignore it and use only the calls to `Host.lead` and `Host.follow`, so a
-    protocol that guarantees exclusive leadership must still assume a bound on pauses.
+    A process without a `leads` method counts as leader from its call of `Host.lead` until its call of
+    `Host.follow`. A process that has the method does not count towards split brain while the method says that
+    it does not lead. The simulator may call the method after any step. The invariants ignore `leads`, and use
+    only the calls to `Host.lead` and `Host.follow`. A paused leader cannot call `Host.follow`, so a protocol
+    that guarantees exclusive leadership must still assume a bound on pauses.
     """
 
     def leads(self) -> int | None:
@@ -373,10 +379,10 @@ class SupportsCampaign(Protocol):
 
 
 class MayLagBehind(Protocol):
-    """A process that the rules of its protocol may prevent from following a legitimate leader."""
+    """A process that may be unable to follow the current leader, even though its protocol works correctly."""
 
     def stays_out_of(self, term: int) -> bool:
-        """Return whether it cannot follow the leader of `term`, which exempts it from `left_behind`.
+        """Return True if the process cannot follow the leader of `term`, to avoid a `left_behind` report.
 
         Args:
             term: The term of the current leader.
@@ -387,7 +393,7 @@ class LeaseReader(Protocol):
     """A process that answers reads locally while it holds a lease."""
 
     def reads_alone(self) -> bool:
-        """Return whether it would answer a read now without contacting another node."""
+        """Return whether this process would answer a read now without contacting another node."""
 
 
 class UsesPageCache(Protocol):
@@ -438,9 +444,9 @@ class PreloadableStorage(Storage, Protocol):
 
 @runtime_checkable
 class WipeableStorage(Storage, Protocol):
-    """A disk image that differs after a wipe from that of a new node, for example by having no member list.
+    """Storage whose contents after a wipe differ from a new node's, for example by lacking the member list.
 
-    Without this method, the fault `wipe` gives the node a new image from `Role.storage`.
+    If the storage has no `wiped` method, the fault `wipe` gives the node a new image from `Role.storage`.
     """
 
     def wiped(self) -> Storage:

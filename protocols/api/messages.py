@@ -28,9 +28,10 @@ def message(cls: type[T]) -> type[T]:
     "request vote". It is a class attribute without an annotation, or a property if it depends on the
     content. Without one, the name of the class is put into words.
 
-    If a leader loses its role without an obvious fault, the election time is counted from its last contact
-    with its servers. Set the class attribute `is_contact = False` on messages that should not count as
-    contact, such as error replies or pings that only test a connection.
+    If a leader loses its role without an obvious fault, leadersim measures the election time from the
+    leader's last contact with the servers. By default, any message counts as contact. Set the class attribute
+    `is_contact = False` on messages that should not count as contact, such as error replies or pings that
+    only test a connection.
 
     Args:
         cls: A class with annotated fields.
@@ -103,7 +104,8 @@ class Request:
     Attributes:
         client: The client's name. Together with `serial` it identifies the command.
         serial: The client's sequence number, from 1. Several commands may be outstanding at a time.
-        oldest: The lowest outstanding serial. Servers may forget the replies to lower ones.
+        oldest: The lowest `serial` for which the client still awaits a reply. Servers may forget their
+            replies to earlier commands.
         command: `("put", key, value)`, `("get", key)` or `("cas", key, old, new)`.
     """
 
@@ -114,7 +116,7 @@ class Request:
 
     @property
     def label(self) -> str:
-        """The operation and its key."""
+        """The name of this message in diagrams, which consists of the operation and its key."""
         return " ".join(map(str, self.command[:2]))
 
 
@@ -123,12 +125,12 @@ class Reply:
     """The answer to a `Request`.
 
     Attributes:
-        client: The client of the request.
-        serial: The serial of the request.
+        client: The name of the client that sent the request.
+        serial: The sequence number of the request that this answers (`Request.serial`).
         outcome: "ok" if the command was executed, "not_leader" if this server certainly did not execute it,
             and "unknown" if the server lost its leadership before it knew the result.
         value: The result, if the outcome is "ok".
-        leader: A hint at the current leader, if the server has one.
+        leader: The node that the server believes to be the leader, or None if it knows of none.
         term: The server's term.
     """
 
@@ -199,16 +201,18 @@ class ChangeMembers:
 class DeleteLock:
     """Admin command to delete the locks of some contenders, or their places in the queue for the lock.
 
-    Every server that is up receives it. The one that may change the data deletes them as it would for an
-    operator, and tells the owners nothing that the real server would not. For each owner whose lock is then
-    gone, it reports `host.note("lock_deleted", command.serial, owner)`. Repeated notes are ignored.
+    The fault `delete_lock` sends this command to every server that is up. The server that accepts writes
+    should delete the locks as if an operator had asked it to. It should notify their owners only if the real
+    server would. For each owner whose lock is then gone, it reports `host.note("lock_deleted",
+    command.serial, owner)`. Repeated notes are ignored.
 
     Attributes:
         serial: The number of this command in the run.
         owners: The contenders that lose their lock or place.
-        sessions: The client of each session that a server has reported with the note "session_granted".
-        prefix: If a store has many keys, how those of the lock begin.
-        only_holder: Whether to delete only the lock itself, and no place in its queue.
+        sessions: Maps each session ID to the client that owns the session. It covers the sessions that
+            servers have reported with the note "session_granted".
+        prefix: The prefix of the keys that belong to the lock, for a store that also holds other keys.
+        only_holder: Whether to delete only the holder's lock, and leave waiting contenders in the queue.
 
     Example:
         >>> from leadersim.protocol import DeleteLock
@@ -228,7 +232,8 @@ class DeleteLock:
         """Return the keys to delete, each with its owner.
 
         Args:
-            keys: The owner of each key that is a lock or a place in its queue, the oldest first.
+            keys: Maps keys to the contenders that own them, with the oldest key first. Include the key of the
+                holder and the keys of the waiting contenders.
         """
         found = [key for key, owner in keys.items() if owner in self.owners and key.startswith(self.prefix)]
         if self.only_holder:

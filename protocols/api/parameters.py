@@ -31,16 +31,19 @@ def parameter(
     """Declare a field of the parameters dataclass of a protocol or workload.
 
     Args:
-        default: The default, as it is stored (see `unit`).
+        default: The default value, in the form that the dataclass holds, such as nanoseconds for a duration
+            (see `unit`).
         unit: How a scenario writes the value, and how it is stored. "duration": `150ms`, an int of
             nanoseconds. "duration_range": `[150ms, 300ms]`, two such ints. "count": an int. "flag": a bool.
             "ratio": `1.2` or `5%`, a float. "text": a str. "rate": `100/s`, the mean gap in nanoseconds.
             "bytes": `1MiB` or an int. "file": a path or a mapping; see `ProtocolSpec.read_config`.
         doc: The description that `leadersim show` prints.
-        minimum: The smallest allowed value, as it is stored.
-        choices: Examples of a text, which `show` lists and the fuzzer tries. Other values are accepted too.
-        one_of: The only values that a text may have. A scenario with another value is refused, even with
-            `unsafe: true`. If "true" is one of them, a scenario may write `true` and `false` without quotes.
+        minimum: The smallest allowed value, in the same form as `default`.
+        choices: Example values for a "text" parameter, which `show` lists and the fuzzer tries. Other values
+            are accepted too.
+        one_of: The only values that a "text" parameter may have. A scenario with another value is refused,
+            even with `unsafe: true`. If "true" is one of them, a scenario may write `true` and `false`
+            without quotes.
         kind: What the parameter does in the protocol. `leadersim show` lists parameters that have a kind
             first. `explain` uses the kind to decide how to change the parameter when it looks for a fix, as
             listed below. If no parameter has a kind, `explain` halves and doubles every duration instead, and
@@ -62,11 +65,12 @@ def parameter(
             - "safeguard": an optional protection, such as pre-vote. See `mitigation`.
             - "tick": the unit in which other timeouts are counted. `explain` does not change it.
             - "hold_time": the time after which a leader resigns voluntarily. It is not a timeout.
-        mitigation: For a flag, a text or a safeguard, a pair of the value that `explain` should try as a fix
-            (as it is stored) and a description of its cost.
-        requires: The name of another parameter. If that parameter is 0 or false, this parameter has no
-            effect, and a scenario that sets it is refused. "name=value" requires a text to have that value,
-            and "not " in front reverses the condition.
+        mitigation: A pair of a value that `explain` should try as a fix, in the same form as `default`, and a
+            description of that value's drawback. Use it for a parameter whose unit is "flag" or "text", or
+            whose kind is "safeguard".
+        requires: The name of another parameter. While the other parameter is 0 or false, this one has no
+            effect, so a scenario that sets this one is refused. Write "name=value" to require a particular
+            value of a "text" parameter. Put "not " in front to reverse the condition.
         internal: Whether only tests, presets and the fuzzer need the parameter. A scenario can set it, but
             `show` does not list it, and neither an editor nor an error message suggests it.
 
@@ -112,7 +116,7 @@ class Setting:
     """The value of one parameter in a `Preset`.
 
     Attributes:
-        value: The value as it is stored, for example nanoseconds rather than "100ms".
+        value: The value as the parameters dataclass holds it, for example nanoseconds rather than "100ms".
         source: Where the value is documented.
     """
 
@@ -143,11 +147,11 @@ class Preset:
 
     @property
     def label(self) -> str:
-        """Its name and its release, as in "acme-1, modelled on Acme 1.0.3"."""
+        """The preset's name and release, as in "acme-1, modelled on Acme 1.0.3"."""
         return f"{self.name}, modelled on {self.release}" if self.release else self.name
 
     def values(self) -> dict[str, Any]:
-        """Return the stored value of each parameter that the preset sets."""
+        """Return the value of each parameter that the preset sets, with durations in nanoseconds."""
         return {name: setting.value for name, setting in self.settings.items()}
 
 

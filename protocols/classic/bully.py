@@ -27,7 +27,7 @@ class BullyParameters:
     heartbeat_interval: int = parameter(
         100 * MS,
         "duration",
-        "Interval between the coordinator's heartbeats.",
+        "Interval between the heartbeats of the leader, which Bully calls the coordinator.",
         minimum=1,
         kind="heartbeat",
     )

@@ -65,8 +65,9 @@ class LockServerParameters:
     renew_fraction: float = parameter(
         1 / 3,
         "ratio",
-        "Interval between renewals, as a fraction of ttl. Must be shorter than the lease minus its safety "
-        "margins; 1/3 tolerates one missed renewal.",
+        "Interval between renewals, as a fraction of ttl. The interval must be shorter than what is left "
+        "of ttl after the holder has allowed for rate_bound and pause_bound; 1/3 tolerates one missed "
+        "renewal.",
         0,
         kind="renewal",
     )
@@ -98,7 +99,7 @@ class LockServerParameters:
         SECOND,
         "duration",
         "How long a contender waits for a reply before it treats the request as failed. If you set the "
-        "protocol's `timeout`, this is raised to at least a quarter of that value.",
+        "protocol's `timeout`, leadersim raises request_timeout to at least a quarter of `timeout`.",
         1,
     )
     poll_interval: int = parameter(

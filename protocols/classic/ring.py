@@ -41,7 +41,8 @@ class RingParameters:
         500 * MS,
         "duration",
         "How long a member waits without a heartbeat before it starts an election. Must be longer than "
-        "heartbeat_interval and hop_timeout. A leader is guaranteed only if it exceeds nodes x hop_timeout.",
+        "heartbeat_interval and hop_timeout. An election is sure to succeed only if this timeout exceeds "
+        "nodes x hop_timeout.",
         minimum=1,
         kind="election_timeout",
     )

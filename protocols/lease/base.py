@@ -40,7 +40,7 @@ CLOCKS = ("monotonic", "wall")
 VALIDITY = ("send", "reply")
 
 RequestId = tuple[int, int]
-"""Identifies a request: the sender's session and a serial number."""
+"""The ID of a request: a pair of a random number that the sender draws at each start, and a serial number."""
 
 # Settings -----------------------------------------------------------------------------------------
 
@@ -75,8 +75,8 @@ def assume_bounds(parameters: Any) -> list[Assumptions]:
         parameters: An object with `rate_bound` (a fraction) and `pause_bound` (nanoseconds).
 
     Returns:
-        The assumptions that no clock drifts more, and no contender is paused longer, than these bounds. A
-        paused server only lets a lease expire later.
+        The assumptions that no clock drifts more, and no contender is paused longer, than these bounds.
+        Pauses of servers need no bound, because they only make a lease expire later.
 
     Example:
         >>> from types import SimpleNamespace
@@ -307,7 +307,7 @@ class Contender:
             self.host.follow(reason)
 
     def give_up(self) -> None:
-        """Stop leading on purpose, before a `release`; see `Host.release`."""
+        """Stop leading on purpose, and report it with `Host.release`. Call this before `release`."""
         self._end.cancel()
         if self.term is not None:
             self.term = None
@@ -347,7 +347,8 @@ class Contender:
             The waits between renewals, and those of `renew` and `release`.
 
         Returns:
-            Whether the lease was given up. The caller should then wait, to let another contender acquire it.
+            True if the contender gave up the lease on purpose, and False if it lost the lease. After True,
+            the caller should wait, to let another contender acquire it.
         """
         self.begin_tenure(hold_for_ns)
         pause = interval_ns
@@ -396,7 +397,8 @@ class Contender:
             until_ns: The new expiry time, in nanoseconds on `clock`.
 
         Returns:
-            False if that term had already ended, so that the reply was ignored.
+            False if the reply was ignored because the leadership of `term` had already ended, and otherwise
+            True.
         """
         if self.term != term:
             return False
@@ -427,13 +429,13 @@ class Contender:
             self._release_at = self.host.now() + hold_for_ns
 
     def is_tenure_over(self) -> bool:
-        """Return whether it is time to give the leadership up."""
+        """Return whether the time given to `begin_tenure` has run out, or `resign` has been called."""
         return self._release_at is not None and self.host.now() >= self._release_at
 
     # Waiting and asking -------------------------------------------------------------------------
 
     def rest(self, length_ns: int) -> Script:
-        """Sleep, but wake up early if it is time to give up the leadership.
+        """Sleep, but wake up early if this leader is due to resign (see `is_tenure_over`).
 
         Args:
             length_ns: The duration in nanoseconds.

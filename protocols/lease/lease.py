@@ -69,8 +69,8 @@ class DatabaseRowParameters:
     renew_interval: int = parameter(
         10 * SECOND,
         "duration",
-        "Interval between renewals. Must be shorter than ttl minus the safety margins; a third of ttl is "
-        "typical.",
+        "Interval between renewals. Must be shorter than what is left of ttl after the holder has allowed "
+        "for rate_bound, pause_bound and clock_error; a third of ttl is typical.",
         1,
         kind="renewal",
     )
@@ -85,7 +85,8 @@ class DatabaseRowParameters:
         SECOND,
         "duration",
         "How long a contender waits for a statement's result before it treats the statement as failed. If "
-        "you set the protocol's `timeout`, this is raised to at least a quarter of that value.",
+        "you set the protocol's `timeout`, leadersim raises request_timeout to at least a quarter of "
+        "`timeout`.",
         1,
     )
     rate_bound: float = rate_bound_parameter()
@@ -133,7 +134,8 @@ class DatabaseRowParameters:
         False,
         "flag",
         "Use synchronous replication: the primary acknowledges a commit only after the connected standby "
-        "has stored it. PostgreSQL does not by default, so a failover can lose the lease.",
+        "has stored it. PostgreSQL does not wait for the standby by default, so a failover can lose the "
+        "lease.",
         requires="replicas",
         kind="safeguard",
         mitigation=(True, "each write waits for the standby"),

@@ -92,8 +92,9 @@ class KubernetesParameters:
     request_timeout: int = parameter(
         0,
         "duration",
-        "How long a contender waits for a reply (Timeout in rest.Config). With 0, it is derived as in the "
-        "program that the preset models. By default that gives half of renew_deadline but at least 1 s.",
+        "How long a contender waits for a reply (Timeout in rest.Config). With 0, leadersim chooses the "
+        "value that the preset's program would use. Without a preset, that is half of renew_deadline, but "
+        "at least 1 s.",
         0,
     )
     timeout_rule: str = parameter(
@@ -138,8 +139,8 @@ class KubernetesParameters:
     identities: str = parameter(
         "",
         "text",
-        "Comma-separated fixed identities of the contenders, which must be distinct. A contender that is "
-        "not covered by the list generates a new identity at each start.",
+        "Comma-separated fixed identities of the contenders, which must be distinct. If the list is too "
+        "short, each remaining contender generates a new identity at each start.",
     )
     is_leader: str = parameter(
         "callbacks",

@@ -78,7 +78,8 @@ class RedlockParameters:
     drift_factor: float = parameter(
         0.01,
         "ratio",
-        "Allowance for clock drift, as a fraction of ttl. The holder subtracts it from the lock's validity.",
+        "Allowance for clock drift, as a fraction of ttl. The holder stops using the lock this much "
+        "before it expires.",
         0,
     )
     count_elapsed: bool = parameter(
@@ -105,8 +106,8 @@ class RedlockParameters:
     renew_fraction: float = parameter(
         1 / 3,
         "ratio",
-        "Interval between extensions of the lock, as a fraction of ttl. Must be shorter than the lock's "
-        "validity.",
+        "Interval between extensions of the lock, as a fraction of ttl. The interval must end before the "
+        "holder stops using the lock (see drift_factor).",
         0,
         kind="renewal",
     )
@@ -131,7 +132,8 @@ class RedlockParameters:
         False,
         "flag",
         "After a restart, a Redis node ignores requests for ttl (delayed restart). Redis has no such "
-        "setting, so the operator must arrange it. It is required for safety unless persistence is always.",
+        "setting, so the operator must arrange it. Redlock is unsafe without this wait, unless you set "
+        "`persistence: always`.",
         kind="safeguard",
         mitigation=(True, "a restarted node stays out for one ttl"),
     )

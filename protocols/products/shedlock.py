@@ -77,8 +77,8 @@ class ShedLockParameters:
     job_duration: int = parameter(
         0,
         "duration",
-        "How long the job runs. With 0 it runs until 50 ms before the next run is due. The workload "
-        "distributed-lock ends it sooner, when it releases the lock.",
+        "How long the job runs. With 0 it runs until 50 ms before the next run is due. With the workload "
+        "distributed-lock, the job ends early when that workload releases the lock.",
         0,
         kind="hold_time",
     )

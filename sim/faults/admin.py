@@ -59,8 +59,13 @@ class Transfer(Fault):
     command = api.TransferLeadership
     enabled_by = "leadership_transfer"
     hint = "; to shut a leader down gracefully, use `stop`"
-    transfer: Targets = Field(description="node that hands over: leader, or service leader")
-    to: Targets | None = Field(None, description="next leader (default: the leader chooses)")
+    transfer: Targets = Field(
+        description="the node that gives up its leadership: `leader`, or `service leader` for the leader "
+        "of the servers"
+    )
+    to: Targets | None = Field(
+        None, description="the node that should become leader (default: the current leader chooses)"
+    )
 
     @classmethod
     def describe(cls, entry: Mapping[str, Any]) -> str:
@@ -85,7 +90,9 @@ class _Membership(Model):
     """A membership change. At least one of voters, learners and remove is required."""
 
     of: Targets = Field(
-        "leader", validate_default=True, description="node that gets the command (default leader)"
+        "leader",
+        validate_default=True,
+        description="the node that is asked to change the membership (default leader)",
     )
     voters: Targets | None = Field(None, description="nodes that become voters")
     learners: Targets | None = Field(
@@ -166,8 +173,8 @@ class DeleteLock(Fault):
 
     If each contender has its own znode or key, targeting a waiting contender deletes its place in the queue.
     If all contenders share one lock, it is deleted only if one of the targets holds it. `delete_lock: leader`
-    targets the holder that the lock service has on record, even if that node has crashed. For a real program,
-    it targets the copy that was leader most recently.
+    targets the holder that the lock service has on record, even if that node has crashed. If you simulate
+    your own program, it targets the node that was leader most recently.
     """
 
     example = "{at: 10s, delete_lock: leader}"
@@ -177,7 +184,9 @@ class DeleteLock(Fault):
     waits_for_leader = False
     delete_lock: Targets = Field(description="contenders whose lock, or place in the queue, is deleted")
     key: str = Field(
-        "", description="if your own service stores several keys, the prefix of the key that is its lock"
+        "",
+        description="if your own program stores several keys in the lock service, the prefix of the key "
+        "that is its lock",
     )
 
     @classmethod

@@ -44,7 +44,7 @@ class _OneOf(Model):
 
 
 class _ToDisks(_OneOf):
-    """The affected disks, and exactly one kind of fault."""
+    """The value of a `disk` fault. Give `of`, and exactly one of the other keys."""
 
     of: Targets = Field(description="nodes whose disks are affected")
     stall: Literal[True] | None = Field(None, description="no write or fsync completes")
@@ -161,11 +161,13 @@ class DiskFault(Fault):
 
 
 class _ToClocks(_OneOf):
-    """The affected clocks, and exactly one kind of fault."""
+    """The value of a `clock` fault. Give `of`, and exactly one of the other keys."""
 
     of: Targets = Field(description="nodes whose clocks are affected")
     step: SignedDuration | None = Field(None, description="the wall clock jumps by this much, such as -5s")
-    rate: RateError | None = Field(None, description="the new rate error, such as 5%")
+    rate: RateError | None = Field(
+        None, description="how fast or slow the clocks run from now on: 5% is fast and -5% is slow"
+    )
     freeze: Literal[True] | None = Field(None, description="the clocks stop")
 
 
@@ -251,7 +253,9 @@ class Drift(Fault):
         description="how fast or slow the clocks run; with `node`, 5% is fast and -5% is slow"
     )
     node: Targets | None = Field(None, description="only the clocks of these nodes")
-    for_: FaultDuration | None = Field(None, alias="for", description="the duration (default: unlimited)")
+    for_: FaultDuration | None = Field(
+        None, alias="for", description="how long the fault lasts (default: unlimited)"
+    )
 
     @model_validator(mode="after")
     def _check_bound(self) -> Self:

@@ -94,7 +94,7 @@ def between_groups(groups: Iterable[Sequence[str]]) -> list[Pair]:
 
 
 class _FromTo(Model):
-    """Directed links."""
+    """The links from one group of nodes to another, in that direction only."""
 
     from_: Targets = Field(alias="from", description="links from these nodes")
     to: Targets = Field(description="links to these nodes")
@@ -151,12 +151,14 @@ class Isolate(Fault):
     hits_machine = True
     isolate: Targets = Field(description="nodes that are isolated")
     direction: Literal["both", "in", "out"] = Field(
-        "both", description="in: the nodes receive nothing; out: nothing that they send arrives"
+        "both",
+        description="which messages are blocked: those to the nodes (in), those from the nodes (out), or "
+        "both",
     )
     silent_after: PositiveDuration | None = Field(
         None,
-        description="cut the other direction too after this long, to imitate TCP, which stops sending "
-        "when it gets no acknowledgements",
+        description="with `direction` in or out: block the other direction too after this long, to "
+        "imitate TCP, which stops sending when it gets no acknowledgements",
     )
     mode: Mode = "drop"
 
@@ -300,7 +302,9 @@ def majorities_ring(servers: Sequence[str]) -> list[Pair]:
 class _Flapping(Model):
     """The links that flap, and their up and down times."""
 
-    between: tuple[Targets, Targets] = Field(description="the two sides")
+    between: tuple[Targets, Targets] = Field(
+        description="the two groups of nodes whose links to each other flap, such as [leader, others]"
+    )
     up: PositiveDuration = Field(description="how long the links work each time")
     down: PositiveDuration = Field(description="how long they are cut each time")
 
@@ -314,7 +318,7 @@ class Flap(Fault):
     acts_on = "flapping"
     heals = True
     hits_machine = True
-    flap: _Flapping = Field(description="the links, and their up and down times")
+    flap: _Flapping = Field(description="the links that flap, and how long they work and are cut each time")
     mode: Mode = "drop"
     for_: RequiredDuration
 
@@ -535,7 +539,9 @@ class Loss(_OneProperty):
 
     example = "{at: 10s, loss: 30%, for: 5s}"
     noun = "period of packet loss"
-    loss: LossField = Field(description="fraction of messages that are lost, or a burst model")
+    loss: LossField = Field(
+        description="fraction of messages that are lost, or `burst` to lose several in a row"
+    )
     node: Targets = Field("all", validate_default=True, description=_LINKS_OF)
 
 

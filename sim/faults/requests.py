@@ -20,10 +20,10 @@ if TYPE_CHECKING:
 
 
 class Lose(Fault):
-    """Lose one request of a service, or its reply, by resetting its connection at both ends.
+    """Lose one request that your own program sends, or its reply, by resetting the connection at both ends.
 
-    The trigger `request_sent` selects the request. The program sees the same reset in both cases, so it
-    cannot know whether the server has executed the request.
+    Choose the request with `when` and the event `request_sent`. The program sees the same reset whether the
+    request or the reply is lost, so it cannot know whether the server has executed the request.
     """
 
     example = "{when: {event: request_sent, request: SET leader, nth: 2}, lose: reply}"
@@ -31,8 +31,8 @@ class Lose(Fault):
     category = "partition"
     heals = True
     lose: Literal["request", "reply"] = Field(
-        description="request: it never reaches the server; reply: the server executes the request, but "
-        "its reply is lost"
+        description="what is lost: the request before it reaches the server (request), or the reply after "
+        "the server has executed the request (reply)"
     )
     isolate_for: PositiveDuration | None = Field(
         None, description="after the reset, the sender reaches no other node for this long"

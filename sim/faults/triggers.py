@@ -140,21 +140,29 @@ class Trigger(Model):
 
     event: str = Field(description="the name of the event", json_schema_extra={"enum": list(EVENTS)})
     node: TriggerTargets | None = Field(None, description="count only events at these nodes")
-    term: TermField | None = Field(None, description="count only events whose term meets this condition")
-    nth: Annotated[int, Field(ge=1, le=10**9)] = Field(1, description="trigger on every nth matching event")
+    term: TermField | None = Field(
+        None, description='count only events whose election term meets this condition, such as 3 or ">= 3"'
+    )
+    nth: Annotated[int, Field(ge=1, le=10**9)] = Field(
+        1, description="trigger only on every nth matching event: 2 means the second, the fourth and so on"
+    )
     record: ClassName | None = Field(
-        None, description="with saving and saved: only this record type, such as hard_state"
+        None,
+        description="with the events saving and saved: count only disk records of this type, such as "
+        "hard_state",
     )
     message: ClassName | None = Field(
-        None, description="with received: only this message type, such as request_vote"
+        None, description="with the event received: count only messages of this type, such as request_vote"
     )
     request: Annotated[str, Field(min_length=1, max_length=200)] | None = Field(
         None,
-        description="with request_sent: only requests that begin like this, where * stands for any text",
+        description="with the event request_sent: count only requests that begin with this text, where * "
+        "stands for any text",
     )
     lasting: PositiveDuration | None = Field(
         None,
-        description="with leader_elected and leader_serves: trigger once the node has led for this long",
+        description="with the events leader_elected and leader_serves: trigger once the node has led for "
+        "this long",
     )
 
     @model_validator(mode="after")

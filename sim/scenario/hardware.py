@@ -100,9 +100,9 @@ _Offsets = Annotated[PerNode, _make_per_node_syntax(quantities.signed_duration, 
 
 
 class RandomWalk(Model):
-    """The rate error moves up or down by one step at regular intervals, within a limit."""
+    """A clock drift that goes up or down by one step at regular intervals, within a limit."""
 
-    step_ppb: RateBound = Field(alias="step", description="size of one step")
+    step_ppb: RateBound = Field(alias="step", description="how much the drift changes in one step")
     every_ns: PositiveDuration = Field(alias="every", description="interval between steps")
     limit_ppb: RateBound = Field(
         alias="limit", description="the furthest that the rate error can move in either direction"
@@ -110,18 +110,20 @@ class RandomWalk(Model):
 
 
 class Piece(Model):
-    """A rate error that applies from a given time."""
+    """One item of `drift_model.piecewise`: the drift that a clock has from a given time on."""
 
     at_ns: Duration = Field(alias="at", description="time from which the rate applies")
     rate_ppb: RateError = Field(alias="rate", description="the new rate error")
 
 
 class DriftModel(Model):
-    """How the rate error changes over time. Give exactly one of the keys."""
+    """How the drift of a clock (its rate error) changes over time. Give exactly one of the keys."""
 
-    random_walk: RandomWalk | None = Field(None, description="a random step up or down at regular intervals")
+    random_walk: RandomWalk | None = Field(
+        None, description="the drift goes up or down at random, at regular intervals"
+    )
     piecewise: tuple[Piece, ...] = Field(
-        (), description="times, each with the rate error that applies from then"
+        (), description="a list of times, each with the drift that applies from that time on"
     )
 
     @model_validator(mode="after")
@@ -147,10 +149,13 @@ class Ntp(Model):
         "500ppm",
         validate_default=True,
         alias="slew_rate",
-        description="change of the clock rate while slewing",
+        description="how much faster or slower a clock runs while it is corrected gradually",
     )
     error: OffsetDistribution = Field(
-        "0s", validate_default=True, description="measurement error (half the asymmetry of the network path)"
+        "0s",
+        validate_default=True,
+        description="the error of NTP's estimate of the time; in a real network, this is half the "
+        "difference between the delays to and from the time server",
     )
 
 
@@ -165,14 +170,17 @@ class Clocks(Model):
         "distribution, or a value for each node, as in {n1: -100ppm, clients: ...}",
     )
     offset: Annotated[Mapping[str, Distribution], ConvertAfterValidation(_Offsets, _list_by_node)] = Field(
-        "0s", validate_default=True, description="initial offset of all wall clocks, or {n1: -2s, ...}"
+        "0s",
+        validate_default=True,
+        description="how far ahead the wall clocks are at the start (behind, if negative); give one value "
+        "for all nodes, or one for each, as in {n1: -2s, ...}",
     )
     drift_model: Annotated[
         DriftModel, ConvertAfterValidation(either(Literal["constant"], DriftModel), _read_drift_model)
     ] = Field(
         "constant",
         validate_default=True,
-        description="how the rate error changes over time (default: constant)",
+        description="how the drift of the clocks changes over time (default: constant)",
     )
     ntp: Ntp | None = Field(None, description="correction of the wall clocks (default: none)")
 

@@ -45,7 +45,9 @@ class _Burst(Model):
 class _BurstLoss(Model):
     """Packet loss in bursts (the Gilbert model)."""
 
-    burst: _Burst = Field(description="average rate and mean length")
+    burst: _Burst = Field(
+        description="the fraction of messages that are lost, and how many are lost in a row on average"
+    )
 
 
 def _read_loss(loss: _BurstLoss | float, context: Context) -> Loss:
@@ -69,7 +71,7 @@ class Reorder(Model):
 
     probability: Fraction = Field(description="probability that a message is delayed")
     by: DurationDistribution = Field(
-        "10ms", validate_default=True, description="additional delay of those messages"
+        "10ms", validate_default=True, description="how much later a delayed message arrives"
     )
 
 
@@ -88,7 +90,9 @@ class LinkChanges(Model):
     latency: DurationDistribution | None = Field(
         None, description="one-way latency (1ms if it is set nowhere)"
     )
-    loss: LossField | None = Field(None, description="fraction of messages that are lost, or a burst model")
+    loss: LossField | None = Field(
+        None, description="fraction of messages that are lost, or `burst` to lose several in a row"
+    )
     duplicate: Fraction | None = Field(None, description="fraction of messages that are delivered twice")
     reorder: ReorderField | None = Field(
         None, description="fraction of messages that are delayed, by default by 0 to 10ms"
@@ -260,7 +264,9 @@ class Network(LinkChanges):
         None, description="nodes in regions, with round-trip times between them"
     )
     links: tuple[LinkOverride, ...] = Field(
-        (), description="overrides for some links; the last one that applies wins"
+        (),
+        description="different properties for some links; if several entries set the same property of a "
+        "link, the last one wins",
     )
 
     @model_validator(mode="after")

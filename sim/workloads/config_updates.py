@@ -45,13 +45,15 @@ class Parameters:
     work: int = parameter(
         0,
         "duration",
-        "Time from the leadership check to committing the configuration. Must be shorter than interval.",
+        "Time between a node checking that it is the leader and committing the configuration. Must be "
+        "shorter than interval.",
         0,
     )
     retry: int = parameter(
         300 * MS,
         "duration",
-        "Timeout after which a request to the registry is retried. Set it above the round-trip time.",
+        "How long the leader waits before it retries a request to the registry, which stores the "
+        "configurations. Set it above the round-trip time.",
         1,
     )
     fenced: bool = parameter(

@@ -58,8 +58,8 @@ class Parameters(ClientParameters):
     external: bool = parameter(
         False,
         "flag",
-        "Use an external store even if the protocol has a replicated log or replicas. Other protocols "
-        "always use one.",
+        "Keep the data in a store outside the cluster, even if the protocol could keep it in its own log "
+        "or replicas. A protocol that has neither always uses an external store.",
     )
     fenced: bool = parameter(
         False, "flag", "The external store checks fencing tokens and rejects old leaders."
@@ -70,9 +70,9 @@ class Parameters(ClientParameters):
     health_check: int = parameter(
         0,
         "duration",
-        "For a primary with replicas: the interval at which each client asks which node is the primary, as "
-        "HAProxy asks Patroni or a Redis client asks Sentinel. With 0, a client stays with a server as long "
-        "as that confirms its writes, even if it has been replaced.",
+        "For a primary with replicas: the interval at which each client asks which node is the primary, "
+        "as HAProxy asks Patroni or a Redis client asks Sentinel. With 0, a client stays with a server as "
+        "long as the server confirms its writes, even if another node has become the primary.",
         0,
     )
 

@@ -34,8 +34,9 @@ class Parameters:
     work: int = parameter(
         0,
         "duration",
-        "Time from the leadership check to sending the write. A pause during it can cause a stale write. "
-        "Must be shorter than the interval between writes.",
+        "Time between a node checking that it is the leader and sending the write. If the node is paused "
+        "in between, it may write after it has been replaced. Must be shorter than the interval between "
+        "writes.",
         0,
     )
     fenced: bool = parameter(

@@ -39,8 +39,8 @@ class Parameters:
     work: int = parameter(
         0,
         "duration",
-        "Time from the leadership check to starting the job. Must be shorter than interval. A leader that "
-        "learns in this time that it was replaced does not start the job.",
+        "Time between a node checking that it is the leader and starting the job. Must be shorter than "
+        "interval. A leader that learns in this time that it was replaced does not start the job.",
         0,
     )
     catch_up: int = parameter(
@@ -54,13 +54,14 @@ class Parameters:
         100 * MS,
         "duration",
         "A job counts as late or early if it starts more than this long after or before it was due, not "
-        "counting work and the usual latency.",
+        "counting the `work` setting and the usual network latency.",
         0,
     )
     retry: int = parameter(
         300 * MS,
         "duration",
-        "Timeout after which a request to the executor is retried. Set it above the round-trip time.",
+        "How long the leader waits before it retries a request to the executor, which runs the jobs. Set "
+        "it above the round-trip time.",
         1,
     )
     fenced: bool = parameter(False, "flag", "The executor checks fencing tokens and rejects old leaders.")

@@ -42,7 +42,8 @@ class Parameters(ClientParameters):
     rate: int = parameter(
         50 * MS,
         "rate",
-        "Requests per second from all clients together. Set it above limit / window to exercise the limit.",
+        "Requests per second from all clients together. The limit is reached only if this exceeds limit / "
+        "window.",
         1,
     )
     limit: int = parameter(10, "count", "Maximum number of requests admitted in one window.", 1)
@@ -56,14 +57,15 @@ class Parameters(ClientParameters):
     work: int = parameter(
         0,
         "duration",
-        "Time from checking leadership and the counter to forwarding the request. Must be shorter than "
-        "window.",
+        "Time that the leader takes to forward a request, after checking that it still leads and is below "
+        "the limit. Must be shorter than window.",
         0,
     )
     retry: int = parameter(
         300 * MS,
         "duration",
-        "Timeout after which a request to the backend is retried. Set it above the round-trip time.",
+        "How long the leader waits before it retries a request to the backend, which serves the admitted "
+        "requests. Set it above the round-trip time.",
         1,
     )
     fenced: bool = parameter(False, "flag", "The backend checks fencing tokens and rejects old leaders.")

@@ -17,9 +17,8 @@ Kubernetes:
       - The API server was down, or unreachable. Was only one node affected?
       - &starved The pod was paused, or throttled by its CPU limit. See container_cpu_cfs_throttled_periods_total.
     remedy: &longer-timers >-
-      Longer timers hide a short stall of the API server, but slow down every failover. The table is for two replicas. The command below
-      prints the timers to set in your manifest; give it the length of your longest stall. If the server refused connections, require
-      coordinator_outage instead.
+      Longer timers hide a short stall of the API server, but slow down every failover. The table assumes two replicas of your program. The command below
+      prints the timers to set in your manifest; give it the length of your longest stall. If the server refused connections, replace coordinator_hang with coordinator_outage in that command.
     table: &timers
       - ["lease, deadline, retry", survives a stall under, failover (p99)]
       - ["15 s, 10 s, 2 s", 10 s, 21 s]
@@ -63,7 +62,7 @@ Kubernetes:
     messages: [connection refused, connection reset, no route to host, network is unreachable, ": EOF", unexpected EOF]
     context: *lease-request
     unless: *other-request
-    meaning: The connection to the API server was refused or broken. The first and the last of these errors show how long that lasted.
+    meaning: The connection to the API server was refused or broken. The time between the first and the last of these errors shows how long the server was unreachable.
     causes:
       - The API server restarted, for example in an upgrade. Compare its start time with this line.
       - Its load balancer or a proxy, such as a sidecar, restarted or was not ready. See their logs.
@@ -153,7 +152,7 @@ etcd:
     messages: [failed to send out heartbeat on time]
     meaning: >-
       The leader itself was late in sending a heartbeat. The line says nothing about the network, or about the member that it names.
-      The gap was the reported excess plus two heartbeat intervals.
+      To get the time between its two heartbeats, add two heartbeat intervals to the delay that the line reports.
     causes:
       - The leader's disk stalled. Search its log for "slow fdatasync", and see etcd_disk_wal_fsync_duration_seconds.
       - The leader was short of CPU, or its machine was paused. See its CPU limit and the machine's steal time.
@@ -184,8 +183,7 @@ etcd:
     summary: another member has begun an election
     messages: [message with higher term from, lease is not expired (remaining ticks]
     meaning: >-
-      Another member has campaigned, or knows of a later election. Every election leaves such lines, so they do not show which member
-      caused it. With "lease is not expired", this member ignored the request, because it had recently heard from a leader.
+      Another member has started an election, or knows of a later election. Every election leaves such lines, so they do not show which member caused the election. With "lease is not expired", this member ignored the request, because it had recently heard from a leader.
     causes:
       - The leader stalled or stopped. Search its log for a restart, and for "failed to send out heartbeat on time".
       - A follower was partitioned, stalled or restarted. Search its log for "starting a new election".
@@ -196,10 +194,10 @@ etcd:
     summary: this member has no leader, and campaigns
     messages: [is starting a new election]
     meaning: >-
-      This member campaigns, which is normal at the start and after the loss of a leader. If the line repeats without "elected leader",
+      This member is asking for votes, which is normal at the start and after the loss of a leader. If the line repeats without "elected leader",
       the member cannot win a majority.
     causes:
-      - A majority is down. Members that are gone count until they are removed. Run "etcdctl endpoint status" for each member.
+      - A majority is down. Members that are gone for good still count towards the cluster's size until you remove them. Run "etcdctl endpoint status" for each member.
       - The peer addresses, certificates or cluster IDs do not match. Search the logs for "rejected connection" and "mismatch".
       - This member is partitioned. Do the others have a leader?
 
@@ -236,7 +234,7 @@ Patroni:
     causes:
       - Replication was broken or slow beforehand. See "patronictl list", and the standby's PostgreSQL log.
       - The primary did not send its last WAL when it shut down. See its PostgreSQL log.
-      - The limit is too small for your rate of writes. See "patronictl show-config".
+      - maximum_lag_on_failover is too small for your rate of writes. See "patronictl show-config".
     remedy: Bring the old primary back if you can. "patronictl failover" promotes a standby anyway, and loses the writes that it lacks.
     example: patroni-standbys-lag
 
@@ -282,8 +280,7 @@ Redis Sentinel:
       quorum. This one did not get them. If "+switch-master" follows, another attempt succeeded.
     causes:
       - >-
-        If all "voted for" lines name this sentinel, or there are none, too few sentinels voted. Those that are gone for good still
-        count. Run SENTINEL CKQUORUM.
+        If all "voted for" lines name this sentinel, or there are none, too few sentinels voted. Sentinels that are gone for good still count towards the total. Run SENTINEL CKQUORUM.
       - If the lines name several candidates, the vote was split. The next attempt follows after twice failover-timeout.
     remedy: >-
       If some sentinels are gone for good, run SENTINEL RESET on each of the others, 30 s apart. Do so only while the master is up,
@@ -316,9 +313,9 @@ Redis Sentinel:
   sentinel-dns-error:
     summary: this sentinel could not resolve a host name
     messages: ["# Failed to resolve hostname"]  # many programs have these words, but not Redis's mark of a warning
-    meaning: The sentinel could not resolve the name of a server or sentinel. A slow look-up blocks it, which can prevent a failover.
+    meaning: The sentinel could not resolve the name of a server or sentinel. A slow look-up blocks the sentinel, which can prevent a failover.
     causes:
-      - The name disappeared with its container or pod. Run "getent hosts NAME" beside the sentinel while that one is down.
+      - The name disappeared with its container or pod. Run "getent hosts NAME" on the sentinel's machine while the named server is down.
       - The setting resolve-hostnames is off, or the DNS server failed.
     remedy: Use fixed addresses, or names that still resolve while their server is down.
     see: [sentinel-tilt]
@@ -351,7 +348,7 @@ Consul, Vault and Nomad:
     summary: a follower timed out and started an election
     messages: ["reached, starting election", "has newer term, stopping replication", since we have a leader]
     meaning: >-
-      A follower heard from no leader within its heartbeat timeout, and campaigned. That is normal when a cluster starts. If the line says
+      A follower heard from no leader within its heartbeat timeout, and started an election. That is normal when a cluster starts. If the line says
       "starting election", that follower is the server that logged it.
     causes:
       - The leader was down or short of CPU. Did several followers log a heartbeat timeout at once?
@@ -365,7 +362,7 @@ Consul, Vault and Nomad:
       A candidate did not reach a voter, or did not win in time. If this repeats and no leader is elected, the candidate cannot win a
       majority of the configured voters.
     causes:
-      - Servers that are gone, or have new addresses, still count. In Consul, run "consul operator raft list-peers -stale".
+      - Servers that are gone, or have new addresses, still count as voters. In Consul, run "consul operator raft list-peers -stale".
       - A majority is down or, in Vault, sealed. The "requestVote" lines name the servers that did not answer.
       - A port is blocked, or the certificates do not match. See the error in those lines.
     remedy: Bring a majority back. If that is impossible, follow the product's guide to recovery with peers.json, which can lose writes.
@@ -373,7 +370,7 @@ Consul, Vault and Nomad:
   raft-not-a-voter:
     summary: this server is not a voter
     messages: ["no known peers, aborting election", not part of stable configuration, not part of a stable configuration]
-    meaning: This server is not a voter, and will not campaign. That is normal until it has joined a cluster.
+    meaning: This server is not a voter, and will not start an election. That is normal until it has joined a cluster.
     causes:
       - It left gracefully, and was removed from the voters. See leave_on_terminate.
       - Fewer servers than bootstrap_expect have joined, or the servers have different values for bootstrap_expect. Compare their files,
@@ -394,11 +391,10 @@ ZooKeeper:
     messages: [have not heard from server in]
     meaning: >-
       A connected client gives up on its server after a silence of two thirds of the session timeout. Compare the silence in this line
-      with two thirds of the "negotiated timeout" earlier in the log. That applies only to the first such line, because a client that
-      is still connecting has other limits.
+      with two thirds of the "negotiated timeout" earlier in the log. Use only the first such line, because a client that is trying to reconnect has different timeouts.
     causes:
-      - If they are about equal, the server stalled or the network dropped packets. Search the server's log for "fsync-ing".
-      - If the silence is far longer, the client itself paused. See its garbage collection log, and the machine's swapping.
+      - If the silence is about two thirds of the session timeout, the server stalled or the network dropped packets. Search the server's log for "fsync-ing".
+      - If the silence is far longer than that, the client itself paused. See its garbage collection log, and the machine's swapping.
       - If the session id is 0x0, the client has never connected. Check the address and the firewall.
     remedy: A longer session timeout hides short stalls, but slows down every failover. The servers limit it to maxSessionTimeout.
     see: [zookeeper-slow-fsync]

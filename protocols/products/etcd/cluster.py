@@ -60,9 +60,9 @@ class ClusterParameters:
     initial_cluster_state: str = parameter(
         "new",
         "text",
-        "etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses "
-        "to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since "
-        "the wipe.",
+        "etcd's --initial-cluster-state, which matters after a `wipe` fault has erased a member's disk. "
+        "With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins "
+        "once a leader has been elected since the wipe.",
         one_of=("new", "existing"),
     )
     membership: str = inherit("membership")

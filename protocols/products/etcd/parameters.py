@@ -94,15 +94,16 @@ class EtcdParameters(RaftParameters):
         "text",
         "When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` "
         "for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. "
-        "Current releases confirm it after three missed heartbeats (`when_stalled`). No release behaves "
-        "like `always`.",
+        "Current releases make this check only after three missed heartbeats (`when_stalled`). No release "
+        "behaves like `always`.",
         one_of=("never", "when_stalled", "always"),
     )
     lease_checkpoint_interval: int = parameter(
         0,
         "duration",
-        "Interval at which the remaining TTL of longer leases is replicated, so that a leader change does "
-        "not reset it. 0 disables checkpoints.",
+        "How often etcd's leader replicates the time that is left on each lease, so that a new leader "
+        "does not reset the lease to its full TTL. This applies only to leases that are longer than the "
+        "interval. 0 disables checkpoints.",
         minimum=0,
     )
     # Clients
@@ -115,8 +116,8 @@ class EtcdParameters(RaftParameters):
     ttl: int = parameter(
         60 * SECOND,
         "duration",
-        "TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease "
-        "expires. etcd grants at least 1.5 election timeouts.",
+        "TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its "
+        "lease expires. etcd raises a shorter TTL to 1.5 times election_timeout.",
         minimum=1,
         kind="lease",
     )
@@ -188,8 +189,9 @@ class EtcdParameters(RaftParameters):
     keep_alive_time: int = parameter(
         0,
         "duration",
-        "Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least "
-        "10s, which is what etcdctl uses. 0 disables pings, as in clientv3.",
+        "Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at "
+        "least 10s, which is what etcdctl uses. 0 disables pings, which is the default of etcd's Go "
+        "client.",
         minimum=0,
         kind="safeguard",
         mitigation=(PING_INTERVAL_MIN, "each client pings its idle connections"),

@@ -89,7 +89,7 @@ class ConsulLockParameters:
         15 * SECOND,
         "duration",
         "How long nobody can acquire the lock after its holder's session has ended. A waiting contender "
-        "tries every 5s. Consul caps it at 60s.",
+        "tries every 5s. Consul limits the delay to 60s.",
         0,
         kind="lease",
     )
@@ -104,14 +104,24 @@ class ConsulLockParameters:
     suspicion_timeout: int = parameter(
         4 * SECOND,
         "duration",
-        "How long an agent is suspected before it counts as failed: gossip_lan.suspicion_mult seconds, "
-        "times log10 of the number of agents if there are more than ten.",
+        "How long Consul waits before it declares an unresponsive agent failed. Set it to your "
+        "gossip_lan.suspicion_mult, in seconds. If you have more than ten agents, multiply that by log10 "
+        "of their number yourself.",
         SECOND,
     )
     monitor_retries: int = parameter(
-        3, "count", "How many times the holder retries a failed query of the lock before it steps down.", 0
+        3,
+        "count",
+        "The holder keeps asking Consul whether it still has the lock. If such a query fails, the holder "
+        "retries it this many times before it steps down.",
+        0,
     )
-    monitor_retry_time: int = parameter(SECOND, "duration", "The delay before each of those retries.", 1)
+    monitor_retry_time: int = parameter(
+        SECOND,
+        "duration",
+        "How long the holder waits before it retries a failed query of its lock (see monitor_retries).",
+        1,
+    )
     grace_period: int = parameter(
         KILL_GRACE_PERIOD,
         "duration",

@@ -285,8 +285,8 @@ class VaultParameters(_Product):
     dead_server_last_contact_threshold: int = parameter(
         DEAD_SERVER_THRESHOLD,
         "duration",
-        "How long a server must be silent before it counts as dead. Must be at least one minute. The count "
-        "restarts when another node becomes active.",
+        "How long a server must be silent before it counts as dead. Must be at least one minute. This "
+        "time starts again from zero when another node becomes active.",
         minimum=DEAD_SERVER_THRESHOLD_MIN,
         requires="cleanup_dead_servers",
         kind="safeguard",
@@ -307,8 +307,8 @@ class VaultParameters(_Product):
         SECOND,
         "duration",
         "How long a new leader takes to become the active node. In a real Vault, this grows with the "
-        'number of mounts and the load. In the log, it lasts from "acquired lock" to "post-unseal setup '
-        'complete".',
+        "number of mounts and the load. To measure yours, take the time in Vault's log from \"acquired "
+        'lock" to "post-unseal setup complete".',
     )
 
     @property

@@ -37,7 +37,7 @@ class SentinelParameters:
         180 * SECOND,
         "duration",
         "Time limit for each step of a failover. After a failed attempt, such as a split vote, a sentinel "
-        "waits twice as long before it tries again.",
+        "waits for twice this time before it tries again.",
         minimum=MS,
         kind="safeguard",
         mitigation=(10 * SECOND, "a slow promotion is abandoned, and parallel_syncs ignored, after 10 s"),
@@ -54,7 +54,8 @@ class SentinelParameters:
     min_replicas_to_write: int = parameter(
         0,
         "count",
-        "A master refuses writes while it has fewer replicas within min_replicas_max_lag.",
+        "A master refuses writes unless at least this many replicas have sent it an acknowledgement "
+        "within min_replicas_max_lag.",
         0,
         kind="safeguard",
         mitigation=(1, "a master without a replica refuses writes"),

@@ -80,7 +80,8 @@ class PatroniParameters:
     failsafe_mode: bool = parameter(
         False,
         "flag",
-        "Whether the primary keeps running without the DCS while it reaches all members.",
+        "Whether a primary that cannot reach the DCS stays primary, as long as it can reach all other "
+        "members.",
         kind="safeguard",
         mitigation=(True, "it helps only while every member answers"),
     )
@@ -95,7 +96,8 @@ class PatroniParameters:
     synchronous_mode_strict: bool = parameter(
         False,
         "flag",
-        "Whether commits also wait if no standby is left.",
+        "With synchronous_mode: whether commits block while no standby is available, instead of going "
+        "ahead without one.",
         requires="not synchronous_mode=false",
     )
     synchronous_node_count: int = parameter(
@@ -114,7 +116,12 @@ class PatroniParameters:
     primary_start_timeout: int = parameter(
         300 * SECOND, "duration", "How long a crashed primary may take to recover before a failover."
     )
-    use_pg_rewind: bool = parameter(False, "flag", "Whether an old primary that has diverged is rewound.")
+    use_pg_rewind: bool = parameter(
+        False,
+        "flag",
+        "Whether pg_rewind discards the writes that only an old primary has, so that it can rejoin as a "
+        "standby.",
+    )
     commit_size: int = parameter(
         1000, "bytes", "Bytes of WAL for each write. Raise it to simulate a busier database.", 1
     )
@@ -134,11 +141,21 @@ class PatroniParameters:
         "Time that a status request to Patroni takes, not counting network latency. If more WAL arrives "
         "during the request, two standbys can each conclude that the other is ahead.",
     )
-    promotion_time: int = parameter(100 * MS, "duration", "Time from the end of replay to the first write.")
-    shutdown_time: int = parameter(100 * MS, "duration", "Duration of the checkpoint of a fast shutdown.")
+    promotion_time: int = parameter(
+        100 * MS,
+        "duration",
+        "Time that a promoted standby needs before it accepts writes, once it has replayed all its WAL.",
+    )
+    shutdown_time: int = parameter(
+        100 * MS, "duration", "Time that PostgreSQL needs to write its final checkpoint in a fast shutdown."
+    )
     recovery_time: int = parameter(300 * MS, "duration", "Duration of PostgreSQL's crash recovery.")
     rewind_time: int = parameter(SECOND, "duration", "Duration of pg_rewind or pg_basebackup.")
-    boot_time: int = parameter(60 * SECOND, "duration", "Time from a watchdog's reset to Patroni's start.")
+    boot_time: int = parameter(
+        60 * SECOND,
+        "duration",
+        "Time until Patroni starts again after the watchdog has rebooted its machine.",
+    )
 
     @property
     def configured_store(self) -> str:
