@@ -28,13 +28,16 @@ def read(
     Loading never executes code from the saved files.
 
     Args:
-        path: A trace file, the directory of one run, a directory of such directories, or that of a sweep.
-        leave_out: Kinds of trace events to skip. Skipping "noted" saves most of the time for a full trace.
+        path: A trace file, the directory of one saved run, a directory that contains several saved runs, or
+            the directory of a saved sweep.
+        leave_out: Kinds of trace events to skip. A full trace loads much faster without the kind "noted",
+            which protocols emit with `Host.note`.
         trusted: Whether `Sweep.result` may import the modules and read the files that a saved scenario
             names, as for `load`.
 
     Returns:
-        A `Result` for one run, and otherwise a `Sweep`, with the summary that the command printed.
+        A `Result` if the path holds one run, and otherwise a `Sweep`. Its summary is the same as when the
+        results were saved.
 
     Raises:
         TraceError: There is no run at that path, the directory holds different kinds of results, or a file is
@@ -77,7 +80,8 @@ def report(source: Source, *, trusted: Trusted = False) -> str:
     Args:
         source: A `Result`, a `Sweep`, a path that `read` accepts, or a list of these. Single results are
             summarised together, and each sweep separately.
-        trusted: As for `read`. If the worst run cannot be shown without it, the report tells you.
+        trusted: Whether a saved scenario may import modules and read files when leadersim repeats its worst
+            run (see `read`). If the worst run cannot be shown without this permission, the report says so.
 
     Returns:
         The text of the HTML file. The same results always give the same text, and all text from a scenario
@@ -85,7 +89,7 @@ def report(source: Source, *, trusted: Trusted = False) -> str:
 
     Raises:
         TraceError: A file is missing, corrupt or from another version.
-        UserError: The source is empty, or is none of the above.
+        UserError: `source` is empty, or has an unsupported type.
 
     Example:
         >>> import leadersim

@@ -4,9 +4,9 @@ There is a class for every built-in protocol and workload, named after it: `Raft
 `ExternalStore` and so on. The other classes correspond to blocks of a scenario file, such as `network:`.
 Faults are in `leadersim.faults`.
 
-Each class takes the keys of its block as keyword arguments. You can write the values as in a scenario file,
-or pass computed values such as floats and timedeltas (see `leadersim.Scenario`). You can also use a plain
-dict in place of any of these objects.
+Each class takes the same keys as the corresponding block of a scenario file, as keyword arguments. You can
+write the values as in a scenario file, or pass computed values such as floats and timedeltas (see
+`leadersim.Scenario`). You can also use a plain dict in place of any of these objects.
 
 Example:
     >>> from leadersim import Scenario

@@ -3,13 +3,13 @@
 They derive from each other as follows:
 
     LeadersimError
-    +-- UserError          invalid input; the command prints one line and exits with code 2
+    +-- UserError          invalid input; the `leadersim` program exits with code 2
     |   +-- ScenarioError  an invalid scenario, with one `Problem` for each mistake
     |   +-- NotSimulated   your service did something that cannot be simulated
-    |   +-- AdapterError   the adapter of a library gives no valid answer
+    |   +-- AdapterError   the adapter program of a `leadersim.library` gives no valid answer
     |   +-- TraceError     a trace file that cannot be read
     +-- BusyLoop           a protocol keeps acting without letting simulated time advance
-    +-- AdapterCrashed     the adapter of a library ended during an event
+    +-- AdapterCrashed     the adapter program of a `leadersim.library` exited unexpectedly
     +-- SimulatorError     a bug in leadersim
     +-- SweepLost          the worker processes of a sweep died or cannot be reached
     UnknownProtocol        a KeyError: no protocol has the requested name

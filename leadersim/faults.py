@@ -1,8 +1,8 @@
 """The built-in faults, and the base class and field types for writing your own.
 
 A fault class takes the same keys as in a scenario file, as in `Pause("leader", at="10s", for_="5s")`. The
-first argument is the value of the action, here `pause: leader`. Write `for_` and `from_` for the keys `for`
-and `from`.
+first argument is the value that follows the fault's name in the file, such as `leader` in `pause: leader`.
+Write `for_` and `from_` for the keys `for` and `from`.
 
 To write your own fault, subclass `Fault`, declare its keys as fields, and implement `begin`. A scenario file
 refers to your class as `name: "module:Class"`. Use these field types to parse values from the file:

@@ -111,7 +111,7 @@ class UnknownProtocol(KeyError):
     """No protocol has the requested name, or the name does not refer to a `ProtocolSpec`.
 
     Attributes:
-        nearest: Similar names that exist, the closest first.
+        nearest: The names of existing protocols that resemble the requested name, the closest first.
     """
 
     def __init__(self, message: str, nearest: tuple[str, ...] = ()) -> None:

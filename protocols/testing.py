@@ -35,7 +35,7 @@ class Sent:
 
 @dataclass(frozen=True, slots=True)
 class Saved:
-    """The effect of `Host.save`. Messages sent after it wait until it is durable.
+    """The effect of `Host.save`. Messages that are sent later wait until the record is on disk.
 
     Attributes:
         record: The saved record.
@@ -84,8 +84,8 @@ class FollowedNow:
     """The effect of `Host.follow` or `Host.release`: the process no longer considers itself the leader.
 
     Attributes:
-        reason: The reason that it gave.
-        released: Whether it called `release`.
+        reason: The reason that the process gave.
+        released: Whether the process called `Host.release` rather than `Host.follow`.
     """
 
     reason: str
@@ -110,7 +110,7 @@ class Exited:
     """The effect of `Host.exit`: the process has ended by itself.
 
     Attributes:
-        reason: The reason that it gave.
+        reason: The reason that the process gave.
     """
 
     reason: str
@@ -139,7 +139,7 @@ def find_unbarriered(effects: Sequence[Effect]) -> list[Sent]:
 
 
 def barriers(effects: Sequence[Effect]) -> list[tuple[Sent, tuple[Any, ...]]]:
-    """Find out which saves each message waits for.
+    """Find out which records must reach the disk before each message may be sent.
 
     Args:
         effects: The effects of one process, in order.
@@ -174,11 +174,13 @@ class ScriptedRandom(Random):
         self.fractions: deque[float] = deque()
 
     def random(self) -> float:
-        """Return the next fraction."""
+        """Return the next number from the queue `fractions`, or 0 if the queue is empty."""
         return self.fractions.popleft() if self.fractions else 0.0
 
     def randrange(self, start: int, stop: int | None = None) -> int:
-        """Return the integer at the next fraction of a range.
+        """Return an integer from a range, chosen by the next number in the queue `fractions`.
+
+        For example, 0 selects the lowest value, and 0.5 selects the middle of the range.
 
         Args:
             start: The lowest value.
@@ -233,8 +235,8 @@ class RecordingHost:
     Attributes:
         effects: Everything that the process has done since the last `take`, in order.
         timers: The process's `RecordingTimer` objects by name.
-        script: The `ScriptedRandom` behind `random`.
-        instance_id: As in `Host`. The test sets it.
+        script: The `ScriptedRandom` with which the test chooses the random numbers that the process draws.
+        instance_id: The value that the process reads as `Host.instance_id`. The test sets it.
         now_ns: The monotonic clock in nanoseconds. The test sets it.
         wall_ns: The wall clock in nanoseconds. The test sets it.
 
@@ -258,7 +260,7 @@ class RecordingHost:
         self.wall_ns = 0
 
     def send(self, to: NodeId, message: object) -> None:
-        """Record a `Sent`.
+        """Add a `Sent` to `effects` instead of sending the message.
 
         Args:
             to: The name of the receiver.
@@ -267,7 +269,7 @@ class RecordingHost:
         self.effects.append(Sent(to, message))
 
     def save(self, record: object) -> None:
-        """Record a `Saved`.
+        """Add a `Saved` to `effects` instead of writing the record to disk.
 
         Args:
             record: The record to persist.
@@ -279,7 +281,7 @@ class RecordingHost:
 
         Args:
             name: The name of the timer.
-            callback: What `fire` calls. An existing timer keeps its first callback.
+            callback: The function to call when the timer fires. An existing timer keeps its first callback.
         """
         timer = self.timers.get(name)
         if timer is None:
@@ -288,11 +290,11 @@ class RecordingHost:
         return timer
 
     def now(self) -> int:
-        """Return `now_ns`."""
+        """Return the time on the monotonic clock, which the test sets through `now_ns`."""
         return self.now_ns
 
     def wall(self) -> int:
-        """Return `wall_ns`."""
+        """Return the time on the wall clock, which the test sets through `wall_ns`."""
         return self.wall_ns
 
     @cached_property
@@ -301,7 +303,7 @@ class RecordingHost:
         return Stack(_RecordingMachine(self), self.now, self.timer)
 
     def exit(self, reason: str) -> None:
-        """Record an `Exited`. A `Bench` then removes the process until `Bench.restart`.
+        """Add an `Exited` to `effects`. On a `Bench`, the process then stays down until `Bench.restart`.
 
         Args:
             reason: Why the process ends.
@@ -309,7 +311,7 @@ class RecordingHost:
         self.effects.append(Exited(reason))
 
     def lead(self, term: int | None = None) -> None:
-        """Record a `LedNow`.
+        """Record that the process considers itself the leader, by adding a `LedNow` to `effects`.
 
         Args:
             term: The term of the leadership, if the protocol has terms.
@@ -317,7 +319,7 @@ class RecordingHost:
         self.effects.append(LedNow(term or 0))
 
     def follow(self, reason: str) -> None:
-        """Record a `FollowedNow`.
+        """Record that the process has stopped leading, by adding a `FollowedNow` to `effects`.
 
         Args:
             reason: Why the process stopped leading.
@@ -325,7 +327,7 @@ class RecordingHost:
         self.effects.append(FollowedNow(reason))
 
     def release(self, reason: str = "released") -> None:
-        """Record a `FollowedNow` that is `released`.
+        """Record that the process gave up its lock, by adding a `FollowedNow` with `released=True`.
 
         Args:
             reason: Why the process gave up its lock.
@@ -333,11 +335,11 @@ class RecordingHost:
         self.effects.append(FollowedNow(reason, released=True))
 
     def note(self, kind: str, *values: object) -> None:
-        """Record a `Noted`.
+        """Add a `Noted` to `effects` instead of writing an event to the trace.
 
         Args:
             kind: The kind of trace event.
-            *values: Its values.
+            *values: The values to record with the event.
         """
         self.effects.append(Noted(kind, values))
 

@@ -23,9 +23,9 @@ class LeadersimError(Exception):
 
 
 class UserError(LeadersimError):
-    """The input is invalid. The message states where, what was found and what was expected.
+    """The input is invalid. The message says where the mistake is, what was found and what was expected.
 
-    The command line prints the message without a traceback, and exits with code 2.
+    The `leadersim` program prints the message without a traceback, and exits with code 2.
     """
 
     def __str__(self) -> str:
@@ -56,33 +56,38 @@ class CannotBeFenced(UserError):
 class NotSimulated(UserError):
     """The service under test did something that the simulator cannot reproduce faithfully.
 
-    The message is one line with the call, its file and line, and what to do instead. The run is abandoned
-    even if the service catches this exception.
+    The error message names the unsupported call, gives its file and line number, and says what to do instead.
+    The run is abandoned even if the service catches this exception.
     """
 
 
 class AdapterError(UserError):
-    """The adapter of a `library` is missing, hangs, gives an invalid answer or is not deterministic."""
+    """The adapter program that connects a `leadersim.library` to the simulator does not work correctly.
+
+    The adapter is missing, hangs, gives an invalid answer or is not deterministic.
+    """
 
 
 class BusyLoop(LeadersimError):
     """A protocol keeps acting without letting simulated time advance.
 
     Typical causes are a timer that is always set to zero, or an endless loop in a handler. For a loop, the
-    message gives the file and line. The command line exits with code 1.
+    message gives the file and line. The `leadersim` program exits with code 1.
     """
 
 
 class AdapterCrashed(LeadersimError):
-    """The adapter of a `library` exited while handling an event, for example because of a panic.
+    """The adapter program that connects a `leadersim.library` to the simulator exited unexpectedly.
 
-    The message includes what the adapter wrote to standard error during that event. The command line exits
-    with code 1.
+    The adapter was handling an event at the time, and may have panicked, for example.
+
+    The message includes what the adapter wrote to standard error during that event. The `leadersim` program
+    exits with code 1.
     """
 
 
 class SimulatorError(LeadersimError):
-    """An internal error of leadersim; please report it. The command line exits with code 70."""
+    """An internal error of leadersim; please report it. The `leadersim` program exits with code 70."""
 
 
 @dataclass(frozen=True, slots=True, order=True)
@@ -90,11 +95,12 @@ class Problem:
     """One error in a scenario.
 
     Attributes:
-        file: The file, or the argument or constructor that is wrong, such as `protocol='x'` or `Crash()`.
+        file: The name of the scenario file. If the error is in Python code, this is the argument or
+            constructor that is wrong, such as `protocol='x'` or `Crash()`.
         line: The line, counted from 1.
         column: The column, counted from 1.
         path: The dotted path of the key, such as "faults.2.crash". It is empty for the file as a whole.
-        message: What was found and what was expected.
+        message: A description of the invalid value, and of what was expected instead.
         is_refusal: Whether the value is well-formed, but this particular protocol does not support it.
         corrected_line: A valid line to put in the place of the wrong one, or "" if none is known.
 
@@ -125,7 +131,7 @@ class Problem:
 
 
 class ScenarioError(UserError):
-    """A scenario is invalid. The message has one line for each problem, and for each corrected line.
+    """A scenario is invalid. The message lists each problem, with a corrected line if one is known.
 
     Attributes:
         problems: Every `Problem` that was found, in file order.
@@ -150,7 +156,7 @@ class ScenarioError(UserError):
 
 
 class SweepLost(LeadersimError):
-    """Work cannot continue, because its worker processes died or cannot be reached."""
+    """A sweep or a fuzzing search had to stop because its worker processes died or became unreachable."""
 
 
 def shorten_traceback(error: UserError) -> None:

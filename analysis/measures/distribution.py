@@ -25,7 +25,7 @@ class Observed(NamedTuple):
 
 
 def format_observed(observed: Observed | None, unit: str = "seconds") -> str:
-    """Return a value as text: "0.24 s", "> 3.0 s" if it is censored, or "-" for None."""
+    """Return a value as text: "0.24 s", "> 3.0 s" if it is only a lower bound, or "-" for None."""
     if observed is None:
         return "-"
     text = format_seconds(observed.value) if unit == "seconds" else format_value(observed.value, unit)
@@ -42,15 +42,20 @@ def longest_of(observations: Iterable[Observed | None]) -> Observed | None:
 
 @dataclass(slots=True)
 class Distribution:
-    """The observations of one quantity: a row of the table of a `Summary`.
+    """The values of one quantity, such as the election time, that were observed in a set of runs.
+
+    Each distribution is one row in the table of a `Summary`.
 
     Attributes:
         label: The quantity in words, such as "election time".
         unit: The unit of the values, as in `leadersim show metrics`.
-        by_seed: The observations of each run that had any.
-        fault: For leader changes and outages, the index in `faults:` of their cause. Otherwise None.
+        by_seed: A mapping from each run's seed to the values observed in that run. Runs without a value are
+            left out.
+        fault: For leader changes and outages, the index of the fault that caused them in the scenario's
+            `faults:` list. Otherwise None.
         metric: For leader changes, "election_time", "failover_time" or "handover_time". Otherwise empty.
-        cause: For leader changes and outages, the name of that fault, or what is known of their cause.
+        cause: For leader changes and outages, the name of the fault that caused them, or a phrase such as
+            "without a fault".
         name: An identifier that does not depend on the wording of `label`. It is the name of a metric,
             "outage", "outage_without_fault" or "outage_of_unknown_cause".
         blocked: For leader changes, whether no election was possible for part of the time, for example
@@ -73,8 +78,8 @@ class Distribution:
         """Add an observation.
 
         Args:
-            seed: The seed of its run.
-            observed: Its value, and whether that is censored.
+            seed: The seed of the run in which the value was observed.
+            observed: The observed value, and whether it is censored (only a lower bound).
         """
         self.by_seed.setdefault(seed, []).append(observed)
 
@@ -107,14 +112,17 @@ class Distribution:
 
     @property
     def median(self) -> Estimate | None:
-        """The median with its 95 % confidence interval, or None if any observation is censored."""
+        """The median with its 95 % confidence interval, or None if any value is only a lower bound."""
         if not self.by_seed or any(censored for _, censored in self.observations):
             return None
         return quantile([[value for value, _ in of_run] for of_run in self.by_seed.values()], 0.5)
 
     @property
     def histogram(self) -> str:
-        """A histogram in eight characters from the minimum to the maximum, or "" if it would say nothing."""
+        """A text histogram, eight characters wide, that runs from the smallest value to the largest.
+
+        It is empty if there are fewer than 16 values, or if the values are all practically equal.
+        """
         values = [value for value, censored in self.observations if not censored]
         if len(values) < 2 * _BINS or self.format(Observed(values[0])) == self.format(Observed(values[-1])):
             return ""
@@ -124,7 +132,7 @@ class Distribution:
         return "".join(_BARS[math.ceil(len(_BARS) * n / max(counts)) - 1] if n else " " for n in counts)
 
     def format(self, observed: Observed | None) -> str:
-        """Return a value as text: "0.24 s", "> 3.0 s" if it is censored, or "-" for None.
+        """Return a value as text: "0.24 s", "> 3.0 s" if it is only a lower bound, or "-" for None.
 
         Args:
             observed: An observation or a percentile.
@@ -132,7 +140,10 @@ class Distribution:
         return format_observed(observed, self.unit)
 
     def as_dict(self) -> dict[str, object]:
-        """Return the row as JSON values. Each percentile is None or has a `value` and `censored`."""
+        """Return the distribution as JSON values.
+
+        Each percentile is None, or a dict with its `value` and a flag `censored` that marks a lower bound.
+        """
         percentiles = {
             name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES
         }

@@ -642,7 +642,8 @@ class Metrics(Mapping[str, Value]):
 
     `leadersim show metrics` lists the names, units and definitions. Durations are in seconds, fractions lie
     between 0 and 1, and counts are integers. A value is None if the run had nothing to measure, or if it
-    ended before the measured interval did (see `at_least`). Values are computed on first access.
+    ended too early, for example in the middle of a failover (see `at_least`). Values are computed on first
+    access.
 
     `violations.<property>` counts the violations of one property. It can be read for any property,
     but iteration includes it only for those that were violated. It is None if the run did not check that
@@ -669,7 +670,9 @@ class Metrics(Mapping[str, Value]):
         return observed.value
 
     def observe(self, name: str) -> Observed | None:
-        """Return a metric as its `value` and whether that is `censored`, or None if it was not measured.
+        """Return the value of a metric even if it is only a lower bound, or None if it was not measured.
+
+        The result has the attributes `value` and `censored`, which is true for a lower bound.
 
         Args:
             name: The name of a metric.

@@ -59,7 +59,8 @@ def failover_cdf(
     unfinished failovers, and gives the same median and maximum as the `Summary`.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or a table from `leader_changes`.
+        source: A `Result`, a `Sweep`, the path of saved results, a list of these, or a `leader_changes`
+            DataFrame.
         metric: "election_time", "failover_time" or "handover_time".
         by: The column or columns that group the failovers. By default each fault of each configuration gets
             a curve.
@@ -69,7 +70,8 @@ def failover_cdf(
         The axes.
 
     Raises:
-        UserError: `metric` is not one of the three, or there is no such column.
+        UserError: `metric` is not one of the three supported metrics, or `by` names a column that does not
+            exist.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
@@ -195,9 +197,10 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     a bar counts the failovers that were still in progress when their run ended.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
+        source: A `Result`, a `Sweep`, the path of saved results, or a list of these.
         by: The column or columns that group the failovers. Each group gets a bar with the mean of each phase.
-            By default each configuration is a group, or each of the first 30 failovers of a single run.
+            By default each configuration gets a bar. For a single run, each of the first 30 failovers gets a
+            bar.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:

@@ -78,20 +78,20 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     - Each kind of fault has a row, which names the nodes that it hit.
     - Each node has a row. A leader's bar is thick, and its followers' bars are thin and have the same colour.
       Hatching marks a node that is partitioned, paused or down.
-    - "leader changes" has the `election_time` of each row of `Result.leader_changes`.
-    - "service" has the `length` of each row of `Result.outages`.
-    - "split brain" has the `length` of each row of `Result.split_brain`. A red band continues it behind
-      the nodes.
+    - The row "leader changes" shows the election time of each change in `Result.leader_changes`.
+    - The row "service" shows how long each outage in `Result.outages` lasted.
+    - The row "split brain" shows how long each incident in `Result.split_brain` lasted. A red band marks the
+      same period behind the rows of the nodes.
     - If there were stale or rejected writes, a further row marks each of them. Lost writes, other anomalies
       and violations get a row that marks the first occurrence.
 
-    A duration with ">" had not ended when the run did. Even the shortest incident is visible as a line, but
-    its label is shortened or left out if there is no room. Zoom in with `ax.set_xlim` to see more labels. The
-    colours have fixed meanings, so they do not follow the colour cycle.
+    A duration is marked with ">" if the incident was still in progress when the run ended. Even the shortest
+    incident is visible as a line, but its label is shortened or left out if there is no room. Zoom in with
+    `ax.set_xlim` to see more labels. The colours have fixed meanings, so they do not follow the colour cycle.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. Of several runs of one
-            configuration, the worst is shown.
+        source: A `Result`, a `Sweep`, the path of saved results, or a list of these. If the source has
+            several runs of one configuration, the worst run is shown.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:

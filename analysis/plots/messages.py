@@ -37,11 +37,11 @@ def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
 
     The x coordinate is in messages per second. The bars are at y = 0, 1, 2 and so on, from the top.
 
-    If the runs have trace level `full`, the bars are divided into the eight most frequent message types and
-    the rest.
+    If the runs have trace level `full`, each bar is divided by message type. The eight most frequent types
+    get a segment each, and the other types share one.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, or a list of these.
+        source: A `Result`, a `Sweep`, the path of saved results, or a list of these.
         by: The column or columns that group the runs. By default each configuration gets a bar.
         ax: The axes to draw on. By default a new figure is created.
 

@@ -62,22 +62,23 @@ def heat_map(
 
     For a numeric setting, the axis uses the same unit as the setting's column in `Sweep.runs`, such as
     seconds or fractions. The cell for a drift of 10% and a timeout of 500 ms is at (0.1, 0.5), so `ax.plot`
-    can add a theoretical boundary. Values such as those of `numpy.geomspace` get a logarithmic axis. Values
-    that are not numbers are at 0, 1, 2 and so on, from the left or from the top.
+    can add a theoretical boundary. Geometrically spaced values, such as those from `numpy.geomspace`, get a
+    logarithmic axis. Values that are not numbers are at 0, 1, 2 and so on, from the left or from the top.
 
-    A cell shows "-" if none of its runs has a value for the metric, and "unfinished" if any run ended
-    before the measured duration did. For `availability` and `downtime`, it also says if any run had split
-    brain, lost writes or was unsafe. If only some of its runs have a value, it says how many. If the cells
-    are too small for these texts, they get symbols and a legend instead. A combination that was not run is
-    left blank.
+    A cell shows "-" if none of its runs has a value for the metric, and "unfinished" if any run ended too
+    early to measure it. For `availability` and `downtime`, the cell also says if any run had split brain,
+    lost writes or was unsafe. If only some of the runs have a value, the cell says how many. If the cells are
+    too small for these texts, they get symbols and a legend instead. A combination that was not run is left
+    blank.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, or a list of these. It may also be a table from
-            `runs`.
+        source: A `Result`, a `Sweep`, the path of saved results, or a list of these. It may also be the
+            DataFrame `Sweep.runs`.
         metric: The name of a metric, as listed by `leadersim show metrics`.
-        x: The column of the `runs` table for the x axis. The default is the first of the varied settings,
-            `protocol` and `scenario` that has several values.
-        y: The column for the y axis. The default is the next such column that varies independently of `x`.
+        x: The column of the `runs` table for the x axis. By default, leadersim tries the varied settings,
+            then `protocol`, then `scenario`, and uses the first column that has several values.
+        y: The column for the y axis. By default, leadersim tries the same columns as for `x`, and uses the
+            next one that varies independently of `x`.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:

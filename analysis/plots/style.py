@@ -154,7 +154,7 @@ def save(ax: Axes, path: str | PathLike[str] | IO[bytes], kind: str | None = Non
         kind: The format, such as "png", "svg" or "pdf". The default is the extension of `path`.
 
     Raises:
-        UserError: `ax` is something else.
+        UserError: `ax` is not a matplotlib `Axes` object.
         OSError: The file cannot be written.
         ValueError: matplotlib does not support the format.
 

@@ -22,7 +22,7 @@ class Displayable:
         return replace(answer, steps=steps)
 
     def as_markdown(self) -> str:
-        """Return what `print` shows as Markdown, for a ticket or a pull request."""
+        """Return the printed form of this result as Markdown, to paste into a ticket or a pull request."""
         return markdown.render(self._answer())
 
     def __str__(self) -> str:

@@ -46,7 +46,7 @@ class Runs:
         """Add more runs.
 
         Args:
-            rows: The rows of the runs by table, as a sweep stores them.
+            rows: The data of the new runs, as a dict that maps each table's name to a list of rows.
 
         Returns:
             This summary.
@@ -80,9 +80,10 @@ class Runs:
         return self._rows.get(table, ())
 
     def values(self, metric: str) -> dict[int, Any]:
-        """Return the value of a metric in each run that measured it, by seed.
+        """Return a dict that maps each run's seed to its value of a metric, if the run measured that metric.
 
-        Censored values are left out, except for totals such as `split_brain_time`. See `lower_bounds`.
+        A duration that was still in progress when its run ended is left out, unless the metric is a total
+        such as `split_brain_time`. Use `lower_bounds` to get these unfinished durations.
 
         Args:
             metric: The name of a metric, or of another column of the table of runs.
@@ -95,9 +96,9 @@ class Runs:
         return self._values[metric]
 
     def lower_bounds(self, metric: str) -> dict[int, float]:
-        """Return the censored values of a metric in seconds, by seed.
+        """Return the durations of a metric that were still in progress when their runs ended.
 
-        Each is a lower bound, because the run ended before the measured interval did.
+        The result maps each such run's seed to the seconds that had passed, which is a lower bound.
 
         Args:
             metric: The name of a metric.
@@ -105,7 +106,7 @@ class Runs:
         return self.values(metric + AT_LEAST)
 
     def above_zero(self, metric: str) -> dict[int, Any]:
-        """Return the same as `values`, but without the runs in which the value is zero or empty.
+        """Return a metric's value for each seed, like `values`, but omit runs where it is zero or empty.
 
         Args:
             metric: The name of a metric, or of another column of the table of runs.
@@ -135,9 +136,10 @@ class Runs:
         return sum(map(bool, values.values())) if values else None
 
     def mean(self, metric: str) -> Estimate | None:
-        """Return the mean of a metric with its 95 % confidence interval, which needs 100 runs.
+        """Return the mean of a metric with its 95 % confidence interval. The interval needs 100 runs.
 
-        It is None if no run measured the metric, or if its value is censored in any run.
+        The result is None if no run measured the metric, or if any run ended too early to give more than a
+        lower bound.
 
         Args:
             metric: The name of a metric.
@@ -146,7 +148,7 @@ class Runs:
         return mean([*values.values()]) if values and not self.lower_bounds(metric) else None
 
     def distribution(self, metric: str, label: str = "", affected: bool = False) -> Distribution:
-        """Return the distribution of a metric over the runs, including its censored values.
+        """Return the distribution of a metric over the runs, including values that are only lower bounds.
 
         For `election_time`, `failover_time` and `handover_time`, each leader change is one observation. The
         changes are grouped by the fault that caused them, and this returns the group with the highest median.
@@ -169,16 +171,19 @@ class Runs:
         return Distribution(label or metric, METRICS[metric].unit, by_seed, name=metric)
 
     def percentile(self, metric: str, name: str) -> Observed | None:
-        """Return a percentile of a metric, as `value` and `censored`, or None for too few runs.
+        """Return a percentile of a metric, or None if there are too few runs to compute it.
+
+        The result has the attributes `value` and `censored`, which is true if the value is only a lower
+        bound.
 
         For `election_time`, `failover_time` and `handover_time`, each leader change is one observation. The
         percentile is computed separately for each fault, and the largest is returned. For other metrics, each
         run is one observation.
 
-        An expectation on the same percentile can be stricter, for two reasons. It also counts the time for
-        which clients waited for a leader that was never replaced. And for a minimum such as
-        `availability.p99: ">= 99.9%"` it examines the worst runs, whereas this method always sorts the values
-        in ascending order.
+        An entry of `expect:` for the same percentile can be stricter than this method, for two reasons. The
+        expectation also counts the time for which clients waited for a leader that was never replaced. And
+        for a minimum such as `availability.p99: ">= 99.9%"` it examines the worst runs, whereas this method
+        always sorts the values in ascending order.
 
         Args:
             metric: The name of a metric.
@@ -202,7 +207,9 @@ class Runs:
         return largest(self.frequent(metric), "p50")
 
     def frequent(self, metric: str) -> list[Distribution]:
-        """Return the distributions from `times` whose cause is common enough to be used by `typical`.
+        """Return the durations of leader changes as one distribution per cause, leaving out rare causes.
+
+        See `typical` for when a cause counts as rare.
 
         Args:
             metric: "election_time", "failover_time" or "handover_time".
@@ -211,7 +218,7 @@ class Runs:
         return [row for row in self.times(metric) if 2 * row.runs >= most]
 
     def times(self, metric: str) -> list[Distribution]:
-        """Return the distributions in `by_fault` that are for this metric, one per cause.
+        """Return the election, failover or handover times, as one distribution for each cause.
 
         Args:
             metric: "election_time", "failover_time" or "handover_time".
@@ -226,7 +233,11 @@ class Runs:
     @property
     @cached_until_add
     def by_fault(self) -> list[Distribution]:
-        """The times of the leader changes after each fault, and the durations of the other outages."""
+        """How long leader changes and outages took, grouped by the fault that caused them.
+
+        Each fault has distributions of its election times and its failover or handover times. If the fault
+        also caused outages without a leader change, their durations form a further distribution.
+        """
         causes: dict[int | str, str] = {index: row["name"] for index, row in self._faults_that_hit}
         causes |= {"none": "without a fault", "unknown": "no single known cause"}
         lines = by_line(self._rows["leader_changes"])
@@ -275,14 +286,21 @@ class Runs:
 
     @property
     def distributions(self) -> list[Distribution]:
-        """The distributions of `by_fault`, split brain, anomalies, downtime and write latency."""
+        """All the distributions that this summary reports.
+
+        The list starts with `by_fault`, continues with the time in split brain and the downtime, and ends
+        with `client_distributions`.
+        """
         rows = [*self.by_fault, self.distribution("split_brain_time", "split brain", affected=True)]
         others = [self.distribution("downtime", "downtime"), *self.client_distributions]
         return rows + [row for row in others if row.runs]
 
     @property
     def client_distributions(self) -> list[Distribution]:
-        """The distributions of what the workload observed, for the runs in which it observed anything."""
+        """The distributions of the metrics that affect clients, such as failed writes and write latency.
+
+        The distribution of an anomaly, such as stale writes, includes only the runs in which it occurred.
+        """
         rows = [self.distribution(metric, anomaly_title(metric), affected=True) for metric in ANOMALY_CODES]
         rows += [
             self.distribution("lost_write_period", "period of lost writes (RPO)", affected=True),

@@ -28,31 +28,36 @@ _AT = attrgetter("at_ns")
 def failover_phases(source: Source) -> pd.DataFrame:
     """Split each leader change into phases, from the failure to the first successful client request.
 
-    The phases are a finer version of those in Ongaro's dissertation (§9.4). A phase is NaN if it had not
-    finished by the end of the run, or if the protocol has no such phase.
+    The phases subdivide those in Diego Ongaro's dissertation on Raft (§9.4). Each phase starts when the
+    previous one ends. A phase is NaN if it had not finished by the end of the run, or if the protocol has no
+    such phase.
 
     Args:
-        source: A `Result`, a `Sweep`, a path for `read`, a list of these, or their `leader_changes`.
+        source: A `Result`, a `Sweep`, the path of saved results, a list of these, or a `leader_changes`
+            DataFrame.
 
     Returns:
         A DataFrame with one row per leader change, and these columns:
 
         {columns of key}
-        - `onset` (seconds), `cause` (string), `planned` (boolean), `new_leader` (string): as in
-          `leader_changes`.
+        - `onset` (seconds), `cause` (string), `planned` (boolean), `new_leader` (string): when the failure
+          began, which fault caused it, whether the change was a planned handover, and which node was elected.
+          See `Result.leader_changes`.
         - `blocked_time` (seconds): time in which no election was possible. The other phases exclude this
           time.
-        - `detection_time` (seconds): until the first candidacy or, in a protocol without candidates, until
-          the next leader.
-        - `failed_rounds_time` (seconds): until the first candidacy in the winning term (split votes).
-        - `candidacy_time` (seconds): until the winner's own candidacy.
-        - `votes_time` (seconds): until the winner considered itself leader.
+        - `detection_time` (seconds): time from the start of the failure until the first node became a
+          candidate. In a protocol without candidates, this phase lasts until the next leader was elected.
+        - `failed_rounds_time` (seconds): time lost to split votes, until a node became a candidate in the
+          term that produced a leader.
+        - `candidacy_time` (seconds): further time until the eventual winner became a candidate.
+        - `votes_time` (seconds): time that the winner spent collecting votes, until it considered itself
+          leader.
         - `disk_time` (seconds): time waiting for disks, which is subtracted from `votes_time` and
           `first_service_time`. Below trace level `full` it is NaN, and those two columns include it.
-        - `first_service_time` (seconds): until a new leader could serve clients.
-        - `client_discovery_time` (seconds): until the first success that a client saw.
-        - `total_time` (seconds): from `onset` to the end of the last phase; NaN if the cluster did not
-          recover.
+        - `first_service_time` (seconds): time from the election until a new leader could serve clients.
+        - `client_discovery_time` (seconds): further time until a client received the first successful reply.
+        - `total_time` (seconds): time from the start of the failure to the end of the last phase; NaN if the
+          cluster did not recover.
         - `not_recovered` (boolean): whether the run ended before a new leader could serve clients.
 
     Raises:

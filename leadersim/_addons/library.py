@@ -87,7 +87,9 @@ def library(
     log: bool = True,
     check: Callable[[Any], Iterable[str]] = lambda parameters: (),
 ) -> ProtocolSpec:
-    """Wrap a library in any language as a protocol. It must have no threads, sockets or clock of its own.
+    """Wrap an election library, written in any language, as a protocol that scenarios can run.
+
+    The library must have no threads, sockets or clock of its own.
 
     The library is linked into an adapter, a program that exchanges lines of JSON with the simulator.
     docs/guides/library.md shows how to write one. Each call, such as `run` or `sweep`, starts a new adapter
@@ -95,21 +97,24 @@ def library(
     `dataclasses.replace` on the result to declare further guarantees or assumptions.
 
     Args:
-        name: The name of the protocol in results.
-        command: The adapter and its arguments. No shell is involved.
+        name: The name under which the protocol appears in results.
+        command: The path of the adapter program, followed by its arguments. It is run directly, without a
+            shell.
         parameters: A frozen dataclass whose fields are declared with `leadersim.protocol.parameter`. It needs
             the field `nodes`, and a duration of the kind "election_timeout" or "lease". The adapter receives
             all its values, with durations in nanoseconds.
-        log: Whether the library replicates a log. Clients then write to it, and Raft's invariants of logs
-            are checked. Pass False for one that only elects.
+        log: Whether the library replicates a log. Clients then write to it, and Raft's log invariants are
+            checked. Pass False for a library that only elects a leader.
         check: A function that validates the parameters, and returns one sentence for each problem.
 
     Returns:
-        The specification of the protocol. Its runs raise `AdapterCrashed` if the adapter ends during an
-        event, and `AdapterError` if it is missing, hangs, gives an invalid answer or is not deterministic.
+        A `ProtocolSpec`, which you can pass as the protocol to `run`, `sweep` or `fuzz`. A run raises
+        `AdapterCrashed` if the adapter exits while handling an event, and `AdapterError` if it is missing,
+        hangs, gives an invalid answer or is not deterministic.
 
     Raises:
-        UserError: The platform is Windows, `command` is not a list of words, or `parameters` lacks a field.
+        UserError: The platform is Windows, `command` is not a list of strings or paths, or `parameters` lacks
+            a required field.
 
     Example:
         In a module `my_raft.py`, for `leadersim fuzz my_raft:SPEC`:

@@ -63,7 +63,7 @@ def explain(
     trusted: Trusted = True,
     jobs: int | None = 1,
 ) -> Explanation:
-    """Find the steps and faults that led to the worst finding of a run, and settings that prevent it.
+    """Find the events and faults that led to the worst problem in a run, and settings that would prevent it.
 
     If nothing failed, the longest outage is explained. The sequence of steps comes from the run itself. To
     learn which faults matter and which settings help, leadersim reruns the scenario with several seeds,
@@ -72,19 +72,22 @@ def explain(
 
     Args:
         scenario: A `Scenario`, the path of a file, the name of a built-in scenario, or a mapping.
-        seed: The seed of the run to explain. The default is the scenario's own.
-        protocol: The name or the spec of a protocol to use instead of the scenario's.
-        overrides: Values to change, such as `{"nodes": 7}`.
-        trusted: As for `load`.
-        jobs: The number of processes, or None for the default of `sweep`. With more than 1, your own
-            protocols, faults and workloads run only in worker processes, which import your saved files.
+        seed: The seed of the run to explain. The default is the scenario's `seed`.
+        protocol: A protocol, given by name or as a `ProtocolSpec`, to run instead of the one in the scenario.
+        overrides: Scenario settings to override, such as `{"nodes": 7}`.
+        trusted: Pass False for input from an untrusted source, so that it cannot import modules or read files
+            outside its directory. See `load` for details.
+        jobs: The number of processes to use. Pass None to choose the number in the same way as `sweep`. With
+            more than 1, your own protocols, faults and workloads run only in worker processes, which import
+            your saved files.
 
     Returns:
         The explanation. Its `finding` is None if the run has neither a serious finding nor an outage.
 
     Raises:
         ScenarioError: The scenario or an override is invalid.
-        UserError: An argument is invalid, the protocol is not deterministic, or workers cannot load it.
+        UserError: An argument is invalid, the protocol is not deterministic, or the worker processes cannot
+            import the protocol.
 
     Example:
         >>> import leadersim
@@ -177,7 +180,7 @@ def _check_determinism(case: Case, signature: FailureSignature | None) -> None:
 
 @dataclass(frozen=True, repr=False, eq=False)
 class Explanation(HasVerdict, Displayable):
-    """The result of `leadersim.explain`. `print` shows it as the command does.
+    """The result of `leadersim.explain`. Printing it gives the same text as the command `leadersim explain`.
 
     Attributes:
         incident: The run that is explained.
@@ -203,7 +206,10 @@ class Explanation(HasVerdict, Displayable):
 
     @property
     def finding(self) -> Finding | None:
-        """What is explained, with a `code` such as "stale-write" or "longest-outage"; None if nothing is."""
+        """The problem that is explained, or None if the run had nothing to explain.
+
+        Its `code` is, for example, "stale-write" or "longest-outage".
+        """
         return self._explained.finding if self._explained else None
 
     @property
@@ -222,11 +228,12 @@ class Explanation(HasVerdict, Displayable):
 
         It has one row for each fault, or group of faults, that leadersim tried removing. The columns are:
 
-        - `faults` (list of integers): their indices in the scenario's `faults:`. `crash` and `isolate` of
-          `liveness:` count as further entries. So do the settings of `clocks:`, `network:` and `disk:`, if
-          the failure depends on any.
-        - `names` (list of strings): their descriptions, or else what they do.
-        - `failures_without` (integer): the runs that still failed without them.
+        - `faults` (list of integers): the indices of the removed faults in the scenario's `faults:` list. The
+          keys `crash` and `isolate` under `liveness:` are numbered as if they were further entries of that
+          list. So do the settings of `clocks:`, `network:` and `disk:`, if the failure depends on any.
+        - `names` (list of strings): the `description` of each removed fault, or a generated phrase if it has
+          none.
+        - `failures_without` (integer): the number of runs that still failed without these faults.
         - `necessary`, `irrelevant` (boolean): `necessary` means that without these faults, the failure
           disappeared or became very rare. For a group, at least one of its faults is needed. `irrelevant`
           means that removing them did not significantly reduce the failures, and that the failure still
@@ -242,9 +249,11 @@ class Explanation(HasVerdict, Displayable):
 
         Returns:
             A dict with the `summary` of the run, the `finding` that is explained or None, the `faults`, the
-            `mitigations`, and under `text` what the screen shows. If there is a finding, it also has the
-            `chain`, the `blame`, the `stopgaps`, the `improvements` that help only in some runs, the
-            `minimal` scenario and the counts of runs.
+            `mitigations`, and the printed output under `text`. If there is a finding, the dict has further
+            keys. `chain` lists the events that led to the problem, and `blame` says what is at fault.
+            `stopgaps` lists settings that help only because a timeout outlasts the faults, and `improvements`
+            lists settings that help only in some runs. `minimal` is the scenario without the faults that do
+            not matter. The dict also gives the numbers of runs behind these results.
         """
         values: dict[str, Any] = {"finding": None, "faults": [], "mitigations": []}
         if self._explained is not None:
@@ -253,10 +262,11 @@ class Explanation(HasVerdict, Displayable):
         return {"summary": self.summary.as_dict(), **values, **answer.as_dict()}
 
     def write(self, path: Path | str) -> None:
-        """Save the explanation as a page, or the scenario without the faults that do not matter.
+        """Save the explanation as a document, or save a copy of the scenario without the irrelevant faults.
 
         Args:
-            path: A file name that ends with .html for the page, .md for Markdown, or .yaml for the scenario.
+            path: A file name that ends with .html or .md to save the explanation, or with .yaml to save the
+                reduced scenario.
 
         Raises:
             UserError: There is nothing to explain, the name has another ending, or writing fails.

@@ -48,37 +48,45 @@ LINES = 8
 
 @dataclass(frozen=True, repr=False, eq=False)
 class FuzzResult(HasVerdict, Displayable):
-    """The result of `fuzz`. It is truthy if the search passed. `print` shows it as the command does.
+    """The result of `fuzz`. It is truthy if the search passed.
+
+    Printing it gives the same text as the command `leadersim fuzz`.
 
     Attributes:
-        target: What was searched: the `protocol`, the names in `keep` and `ignore`, and `lose_state`.
+        target: The arguments of `fuzz` that define the search, as the attributes `protocol`, `keep`, `ignore`
+            and `lose_state`.
         first: The number of the first test case.
-        stats: What the search covered: the numbers of test `cases` and `elections`, and the CPU seconds
-            `cpu_s`, excluding shrinking. `unconfirmed` is true if the time ran out before a missed recovery
-            deadline was confirmed or refuted, and `is_finished` if the search reached its limit. `missed`
-            lists the user's scenarios and past counterexamples that it did not run.
+        stats: Statistics of the search. `cases` and `elections` count the test cases and elections, and
+            `cpu_s` is the CPU time in seconds, excluding shrinking. `unconfirmed` is true if the time ran out
+            before leadersim could confirm or rule out a suspected failure to recover. `is_finished` is true
+            if the search reached its limit. `missed` lists the user's scenarios and past counterexamples that
+            it did not run.
         corpus: The folder that was given as `corpus`, or None.
-        scenarios: The scenario files and folders from which the search started, besides those in that folder.
-        skipped: One line for each of these files, or part of one, that could not be used, with the reason,
-            and for whatever the time limit cut short.
-        counterexample: The first failing test case, or None. It has the scenario `case` before
-            shrinking, and a `finding` with the violated `property`, the `evidence` and the time `at_ns`.
-        scenario: The shrunk counterexample, as the mapping of a scenario for `leadersim.run` or, if it has
-            the key "steps", of a step file for `leadersim.replay`. It is empty without a counterexample.
-        findings: How it fails, with the violation first. The last is "counterexample-not-shrunk" if
-            shrinking was cut short, and "large-counterexample" if shrinking did not make it small. It is
-            empty without a counterexample.
+        scenarios: The scenario files and folders from which the search started, not counting the files in
+            `corpus`.
+        skipped: Messages that say which input files, or parts of them, could not be used and why, and which
+            work the time limit cut short.
+        counterexample: The first failing test case, or None. Its attribute `case` is the scenario before
+            shrinking, and its `finding` has the violated `property`, the `evidence` and the time `at_ns`.
+        scenario: The counterexample after shrinking, as a dict. If it has the key "steps", pass it to
+            `leadersim.replay`. Otherwise it is a scenario for `leadersim.run`. It is empty without a
+            counterexample.
+        findings: The findings that describe how the counterexample fails, with the violation first. The last
+            finding is "counterexample-not-shrunk" if shrinking was cut short, and "large-counterexample" if
+            shrinking did not make it small. It is empty without a counterexample.
         replay: The `Replay` of a counterexample that is a list of steps, and otherwise None.
-        file: The file in which `scenario` was saved: `out`, or else one in the corpus. None if there is none.
-        failures: For a service, an entry for each distinct cause of failure. It has the `cause` with its
-            `property`, the `scenario` that shows it, its `findings`, the number of test `cases`, and the
-            `file` or None. The first is also the `counterexample`, and `findings` has one for each.
+        file: The file in which `scenario` was saved: the path given as `out`, or else a file in the corpus
+            folder. It is None if nothing was saved.
+        failures: For a service, an entry for each distinct cause of failure. Each entry has the `cause` (with
+            the violated `property`), a `scenario` that reproduces the failure, its `findings`, the number of
+            failing test `cases`, and the `file` in which it was saved, or None. The first entry is also
+            reported as `counterexample`. The result's own `findings` include one finding for each entry.
         coverage: How thoroughly a service was tested, or None for any other protocol. `requests` is the
             number of distinct requests that the service sent. `planned` and `tried` count the faults to
             inject at those requests, and `random` counts the random scenarios. `unguaranteed` counts the test
             cases with violations that the service does not guarantee to prevent, and `examples` has a
-            scenario for each of its keys. `exceptions` counts the test cases with an exception that is not a
-            programming error.
+            scenario for each kind of such violation. `exceptions` counts the test cases with an exception
+            that is not a programming error.
 
     Example:
         >>> import leadersim
@@ -122,7 +130,7 @@ class FuzzResult(HasVerdict, Displayable):
 
     @property
     def status(self) -> str:
-        """The verdict: "fail" with a counterexample, and otherwise "inconclusive" or "pass".
+        """The verdict: "fail" if a counterexample was found, and otherwise "inconclusive" or "pass".
 
         A search passes only if it reached its limit, ran at least 100 test cases and saw a failover, and ran
         every scenario that it was given and every counterexample in its corpus. A service that uses a lock
@@ -160,7 +168,7 @@ class FuzzResult(HasVerdict, Displayable):
 
     @property
     def command(self) -> str:
-        """The command that continues the search, or that finds and shrinks the counterexample again."""
+        """The shell command that continues the search, or that finds and shrinks the counterexample again."""
         arguments = ["leadersim", "fuzz", self.protocol, *map(path_argument, self.scenarios)]
         if self.target.keep:
             arguments += ["--keep", ",".join(self.target.keep)]
@@ -182,8 +190,8 @@ class FuzzResult(HasVerdict, Displayable):
 
         Returns:
             A dict with the `status`, the `counterexample` or None, the counts of the search, the files that
-            were `skipped`, the command to `continue`, the `findings`, and under `text` what the screen shows.
-            A service also has its `failures` and its `coverage`.
+            were `skipped`, the command to `continue`, the `findings`, and the printed output under `text`. A
+            service also has its `failures` and its `coverage`.
         """
         stats = self.stats
         found = self.counterexample
@@ -206,7 +214,7 @@ class FuzzResult(HasVerdict, Displayable):
         }
 
     def write(self, path: Path | str) -> None:
-        """Write the shrunk counterexample to a file, on which `leadersim run` fails.
+        """Write the shrunk counterexample to a file, so that `leadersim run` can reproduce the failure.
 
         Args:
             path: The YAML file to create or overwrite.

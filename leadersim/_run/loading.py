@@ -61,12 +61,14 @@ def load(
         scenario: A `Scenario`, the path of a YAML file, the name of a built-in scenario such as
             "leader-crash", or a mapping with the keys of a file. Paths in a file are relative to its
             directory.
-        overrides: Values to change, by their path: `{"protocol.nodes": 7}`. Text is read as YAML, like the
-            value of `--set`. A list of the arguments of `--set`, `["protocol.nodes=7"]`, is accepted too.
-            `timeout`, `nodes`, `latency`, `jitter`, `loss` and `drift` need no path. Computed values are
-            accepted as in `Scenario`, so `{"timeout": 0.15}` means 150 ms.
-        protocol: The name or the spec of a protocol to use instead of the file's. Parameters that it does not
-            have are left out and listed in `Scenario.dropped`.
+        overrides: Scenario settings to override, each named by its dotted path: `{"protocol.nodes": 7}`. Text
+            is read as YAML, like the value of `--set`. A list of the arguments of `--set`,
+            `["protocol.nodes=7"]`, is accepted too. You can name `timeout`, `nodes`, `latency`, `jitter`,
+            `loss` and `drift` without the rest of their path. You can also pass numbers and other Python
+            values, as `Scenario` describes, so `{"timeout": 0.15}` means 150 ms.
+        protocol: A protocol, given by name or as a `ProtocolSpec`, to use instead of the one in the file. Any
+            protocol settings in the file that the new protocol does not have are left out and listed in
+            `Scenario.dropped`.
         trusted: Pass False for a file from an untrusted source. The scenario may then not import modules or
             read files outside its directory. Pass a list such as `["mine:SPEC"]` to allow only what is
             listed.
@@ -279,10 +281,11 @@ def loads(
 
     Args:
         text: The contents of a scenario file. Paths in it are relative to the working directory.
-        name: The file name in error messages.
-        overrides: Values to change, as for `load`.
+        name: The name that error messages show in place of a file name.
+        overrides: Settings to override, such as `{"nodes": 7}`. See `load` for the syntax.
         protocol: A protocol to use instead of the scenario's, as for `load`.
-        trusted: As for `load`. If it is False, the scenario may read no file.
+        trusted: Pass False for input from an untrusted source, so that the scenario cannot import modules or
+            read any file. See `load` for details.
 
     Returns:
         The validated scenario.
@@ -313,10 +316,11 @@ def from_dict(
 
     Args:
         values: The keys and values of a scenario file. Paths are relative to the working directory.
-        name: The file name in error messages.
-        overrides: Values to change, as for `load`.
+        name: The name that error messages show in place of a file name.
+        overrides: Settings to override, such as `{"nodes": 7}`. See `load` for the syntax.
         protocol: A protocol to use instead of the scenario's, as for `load`.
-        trusted: As for `load`. If it is False, the scenario may read no file.
+        trusted: Pass False for input from an untrusted source, so that the scenario cannot import modules or
+            read any file. See `load` for details.
 
     Returns:
         The validated scenario.

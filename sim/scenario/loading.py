@@ -487,12 +487,12 @@ def find(paths: str | FilePath | Sequence[str | FilePath]) -> list[FilePath]:
     """Resolve files, directories and names of built-in scenarios to scenario files.
 
     Args:
-        paths: One or several. Each is a file, a directory (searched recursively for `.yaml` and `.yml`
-            files), or a built-in scenario or folder: `basics/leader-crash`, `leader-crash` or `basics`. Text
-            that begins with `./` or ends with `/` is always treated as a path.
+        paths: One path or a list of paths. Each is a file, a directory (searched recursively for `.yaml` and
+            `.yml` files), or a built-in scenario or folder: `basics/leader-crash`, `leader-crash` or
+            `basics`. Text that begins with `./` or ends with `/` is always treated as a path.
 
     Returns:
-        The files in the order of `paths`, without duplicates. Those of a directory are sorted.
+        The files in the order of `paths`, without duplicates. The files within a directory are sorted.
 
     Raises:
         ScenarioError: A path does not exist, is ambiguous, or is a directory without scenarios.

@@ -46,7 +46,7 @@ class Liveness(Model):
     """A recovery test, which heals all faults and then requires a leader to serve clients by a deadline."""
 
     within_ns: PositiveDuration = Field(
-        alias="within", description="deadline for a leader to serve, counted from heal_at + settle"
+        alias="within", description="how soon a leader must serve clients, counted from heal_at + settle"
     )
     heal_at_ns: Time = Field(
         alias="heal_at", description="time at which all faults end and all stopped processes restart"
@@ -63,10 +63,10 @@ class Liveness(Model):
         description="after the deadline, how long the same leader must lead without interruption",
     )
     crash: TriggerTargets | None = Field(
-        None, description="nodes that are down during the check, such as minority"
+        None, description="nodes to keep down while the others must recover, such as minority"
     )
     isolate: TriggerTargets | None = Field(
-        None, description="nodes that are isolated during the check, such as leader"
+        None, description="nodes to keep isolated while the others must recover, such as leader"
     )
     each_must_lead: bool = Field(
         False,
@@ -92,20 +92,34 @@ class Initial(Model):
 
 
 class MustTolerate(Model):
-    """Limits within which the protocol must be safe, even if they exceed its own assumptions.
+    """Faults that must not cause a safety violation, even if they exceed the protocol's own assumptions.
 
     Normally, leadersim does not blame the protocol for a violation if the run broke one of the protocol's
     assumptions, such as its bound on pauses. With `must_tolerate: {pause: 30s}`, a violation after a pause of
-    up to 30 s still fails the run. It is excused only if the run exceeded both this limit and the protocol's
-    own.
+    up to 30 s still fails the run. A violation is excused only if the pause was longer than both 30 s and the
+    protocol's own bound.
     """
 
-    clock_rate_ppb: RateBound | None = Field(None, alias="clock_rate", description="maximum clock rate error")
-    clock_error_ns: Duration | None = Field(
-        None, alias="clock_error", description="maximum offset of a wall clock from simulation time"
+    clock_rate_ppb: RateBound | None = Field(
+        None,
+        alias="clock_rate",
+        description="the protocol must be safe if clocks run fast or slow by up to this much",
     )
-    pause_ns: Duration | None = Field(None, alias="pause", description="maximum process pause")
-    delay_ns: Duration | None = Field(None, alias="delay", description="maximum message delay")
+    clock_error_ns: Duration | None = Field(
+        None,
+        alias="clock_error",
+        description="the protocol must be safe if wall clocks are wrong by up to this much",
+    )
+    pause_ns: Duration | None = Field(
+        None,
+        alias="pause",
+        description="the protocol must be safe if processes are paused for up to this long",
+    )
+    delay_ns: Duration | None = Field(
+        None,
+        alias="delay",
+        description="the protocol must be safe if messages are delayed for up to this long",
+    )
     lost_state: bool = Field(
         False, description="whether the protocol must stay safe after a disk is wiped or a lock is deleted"
     )
@@ -122,23 +136,27 @@ class File(NamedTuple):
 class Scenario(Model):
     """A validated, immutable scenario: a cluster, the faults injected into it, and the expected outcome.
 
-    Load one with `leadersim.load`, or pass the keys of a scenario file to this class. Their values are those
-    of the file, or the objects of `leadersim.config` and `leadersim.faults`. An invalid one raises
-    `ScenarioError`. Attributes are named after the keys, and those that end in `_ns` are in nanoseconds.
+    Load one with `leadersim.load`, or pass the keys of a scenario file to this class. Write each value as you
+    would in a YAML file, such as `duration="10s"`, or use the classes in `leadersim.config` and
+    `leadersim.faults`. An invalid value raises `ScenarioError`. Attributes are named after the keys, and
+    those that end in `_ns` are in nanoseconds.
 
-    You can also pass computed values, here and in the arguments `overrides` and `vary`:
+    You can also pass the following Python values, both to this class and in the `overrides` and `vary`
+    arguments of functions such as `sweep`:
 
     - A float is read in the same unit as the result tables use: seconds (up to a day), a fraction such as
       0.05 for 5%, or events per second. An integer other than 0 still needs a unit, since 150 could mean
       milliseconds.
     - A timedelta of Python, numpy or pandas is a duration.
     - A frozen scipy distribution, or `{"empirical": samples}`, is a distribution of seconds, for example for
-      a latency. It is approximated by a histogram with an edge at each percentile, and more in the tail.
+      a latency. It is approximated by a histogram with a bin edge at each percentile, and finer bins in the
+      tail.
     - A `ProtocolSpec` can be passed in place of a protocol name. It is then registered under its own name.
 
     Attributes:
-        schema_version: The version of the format.
-        name: The name in results. It defaults to the stem of the file name.
+        schema_version: The version of the scenario file format.
+        name: The name under which the scenario appears in results. The default is the file name without its
+            extension.
         title: A heading in free text, or "" if there is none.
         description: What happens in the scenario, and what it demonstrates.
         start_ns: The time of day at which a run starts, in nanoseconds since midnight, or None.
@@ -147,17 +165,20 @@ class Scenario(Model):
         seed: The default seed.
         protocol: The protocol's `name` and `parameters`.
         workload: The workload's `name` and `parameters`, or None.
-        names: The user's names of nodes by their default names, such as `{"n1": "billing-a"}`.
-        machines: For each node that `machines` lists, the default names of all nodes on its machine.
+        names: A mapping from default node names to the names that you gave the nodes, such as `{"n1":
+            "billing-a"}`.
+        machines: Which nodes share a machine. It maps each node listed under `machines:` to the default names
+            of all nodes on the same machine.
         network: Latency, loss and other properties of the links.
         clocks: Drift, offset and NTP correction of the clocks.
         disk: Write and fsync latency, stalls and torn writes.
         initial: The logs on disk at the start, or None if they are empty.
-        nodes: Message processing time and start time of the processes.
-        liveness: The liveness check at the end of the run, or None.
+        nodes: How long the nodes take to process a message, and when they start.
+        liveness: The settings of the final check that the cluster recovers from the faults, or None.
         faults: The faults, in the order of the file.
         stop_when: The event that ends the run early, or None.
-        stop_after_faults_ns: How long the run continues after its last fault, or None for its whole duration.
+        stop_after_faults_ns: How long the run continues after its last fault. If this is None, the run lasts
+            for its whole duration.
         client_timeout_ns: How long a write may wait before the cluster counts as unavailable.
         tie_break: The order of simultaneous events, "fifo" or "seeded".
         must_tolerate: Limits on clock error, pauses and delays within which the protocol must be safe.
@@ -186,14 +207,15 @@ class Scenario(Model):
     schema_version: int = Field(
         VERSION,
         alias="schema",
-        description="version of the file format; version 2 has no warm-up by default",
+        description="version of the file format; in version 2, `warm_up` defaults to 0s",
         json_schema_extra={"enum": [OLDEST_VERSION, VERSION]},
     )
     name: str = Field(
         DEFAULT_NAME,
         pattern=r"^[a-z0-9]+(-[a-z0-9]+)*$",
         max_length=NAME_MAX,
-        description="words in lower case, joined by hyphens (default: the name of the file)",
+        description="the scenario's name, in lower-case words joined by hyphens (default: the name of the "
+        "file)",
     )
     title: str = Field("", description="a heading for results: one line of free text")
     description: str = Field("", description="what happens in the scenario, and what it demonstrates")
@@ -223,15 +245,21 @@ class Scenario(Model):
     network: Network = Field({}, validate_default=True, description="latency, loss and other link properties")
     clocks: Clocks = Field({}, validate_default=True, description="clock drift, offset and NTP correction")
     disk: Disk = Field({}, validate_default=True, description="disk latency, stalls and torn writes")
-    initial: Initial | None = Field(None, description="logs on disk at the start (default: empty)")
+    initial: Initial | None = Field(
+        None, description="the log entries that each server has on disk when the run starts (default: none)"
+    )
     nodes: Nodes = Field(
         {}, validate_default=True, description="message processing time and start time of processes"
     )
     liveness: Liveness | None = Field(
-        None, description="heal all faults, then require a leader to serve by a deadline"
+        None,
+        description="a test of recovery: end all faults at a given time, then require a working leader by "
+        "a deadline",
     )
     faults: tuple[FaultField, ...] = Field(
-        (), description="faults to inject; each has one timing and one action"
+        (),
+        description="the faults to inject; each says when it happens (such as `at: 10s`) and what happens "
+        "(such as `crash: leader`)",
     )
     stop_when: Trigger | None = Field(
         None,
@@ -253,7 +281,9 @@ class Scenario(Model):
         "fifo", description="order of simultaneous events: as scheduled (fifo) or random (seeded)"
     )
     must_tolerate: MustTolerate = Field(
-        {}, validate_default=True, description="limits within which the protocol must be safe"
+        {},
+        validate_default=True,
+        description="the largest pause, delay or clock error under which you require the protocol to be safe",
     )
     accept: Accepted = Field(
         (),
@@ -386,12 +416,12 @@ class Scenario(Model):
 
     @property
     def dropped(self) -> tuple[str, ...]:
-        """The parameters in the file that were ignored because the substituted protocol lacks them."""
+        """The protocol settings that were ignored because you chose another protocol, which lacks them."""
         return self._dropped
 
     @property
     def notices(self) -> tuple[str, ...]:
-        """Remarks on the settings, such as a value that the real program rounds, or an unsafe default."""
+        """Remarks on the settings, such as a value that the real system would round, or an unsafe default."""
         spec = self.protocol.spec
         parameters = self.protocol.parameters
         timers = list_timer_notices(self.protocol, self._as_written()["protocol"])
@@ -403,7 +433,8 @@ class Scenario(Model):
     def written(self) -> dict[str, Any]:
         """The scenario as a mapping in the file format, with overrides applied. Lists are tuples.
 
-        The path of a product's configuration file is replaced by the settings that were taken from it.
+        If the scenario refers to the configuration file of a real system such as etcd, the settings that were
+        read from that file appear in place of its path.
         """
         values = self._as_written()
         if "names" in values:  # without those of the nodes that an override has removed
@@ -423,7 +454,7 @@ class Scenario(Model):
         return values
 
     def as_dict(self) -> dict[str, Any]:
-        """Return a copy of `written` in which the paths of data files are absolute."""
+        """Return the scenario as a dict, like `written`, but with absolute paths to any data files."""
         values: dict[str, Any] = _make_paths_absolute(self.written, self._folder)
         return values
 
@@ -457,7 +488,7 @@ class Scenario(Model):
 
     @property
     def needs_trust(self) -> bool:
-        """Whether it imports a module or reads a file outside its folder, which requires `--trust`."""
+        """Whether the scenario needs `--trust`, as it imports a module or reads a file outside its folder."""
         return self._needs_trust
 
 

@@ -68,33 +68,35 @@ class Envelope:
 
 
 class Bench:
-    """The processes of one protocol, connected by a list of messages that the test controls.
+    """A cluster for unit tests, in which the test decides when messages arrive and timers fire.
 
     All processes are started at once. Disk writes complete immediately unless `stall_disk` is called.
 
-    The protocol's invariants are checked, and the method in which one is violated raises `AssertionError`. No
-    time passes unless the test sets the clocks of the `hosts`. When you test a lease, it is therefore up to
-    you to fire the timers in a realistic order.
+    The bench checks the protocol's invariants. If a call such as `deliver` leads to a violation, that call
+    raises `AssertionError`. No time passes unless the test sets the clocks of the `hosts`. When you test a
+    lease, it is therefore up to you to fire the timers in a realistic order.
 
     Args:
         spec: The protocol.
-        parameters: An instance of its parameters class.
-        ignore: The properties whose violations should not raise an exception. A test needs this if it invents
-            messages or disks that no node has produced.
+        parameters: The protocol's settings, as an instance of `spec.parameters`.
+        ignore: The properties whose violations should not raise an exception. A test needs this if it makes
+            up messages or disk contents that no node has produced.
 
     Raises:
-        ValueError: A name in `ignore` is not a property.
+        ValueError: A name in `ignore` is not the name of a property that leadersim checks.
 
     Attributes:
         processes: The running processes by node name.
         hosts: The `RecordingHost` of each node.
         storages: The durable state of each node.
         network: The messages in flight between nodes, oldest first.
-        mail: The messages sent to names outside the protocol, such as clients.
-        effects: All effects since the start, as pairs of a node name and an effect.
-        violations: The evidence of the first violation of each property, by its name, even if it is ignored.
+        mail: The messages sent to receivers that are not nodes of the protocol, such as clients.
+        effects: Everything that the processes have done, such as sending a message or setting a timer, as
+            pairs of a node name and an `Effect`.
+        violations: A dict that maps the name of each violated property to a description of its first
+            violation. It includes the ignored properties.
         ignore: The set of ignored properties, which the test may change.
-        now_ns: The initial clocks of a process that is restarted, in nanoseconds.
+        now_ns: The time, in nanoseconds, to which the clocks of a restarted process are set.
 
     Example:
         >>> from leadersim import protocol
@@ -143,7 +145,7 @@ class Bench:
         self._perform(node)
 
     def crash(self, node: NodeId) -> None:
-        """Kill a process. Saves that are not durable are lost, with the messages that wait for them.
+        """Kill a process. Its unfinished disk writes are lost, as are the messages waiting for them.
 
         Args:
             node: The name of the node.
@@ -153,7 +155,7 @@ class Bench:
         self._perform(node)
 
     def stall_disk(self, node: NodeId) -> None:
-        """Hold back a node's saves, and the messages that wait for them, until `resume_disk`.
+        """Delay a node's disk writes, and the messages that wait for them, until you call `resume_disk`.
 
         Args:
             node: The name of the node.
@@ -161,7 +163,7 @@ class Bench:
         self._world.stall_disk(node)
 
     def resume_disk(self, node: NodeId) -> None:
-        """Complete a node's pending saves and send the messages that waited for them.
+        """Complete a node's pending disk writes and send the messages that waited for them.
 
         Args:
             node: The name of the node.
@@ -170,7 +172,7 @@ class Bench:
         self._perform(node)
 
     def fire(self, node: NodeId, timer: str) -> None:
-        """Fire a timer, which must be set.
+        """Make one of a node's timers expire now. The timer must currently be set.
 
         Args:
             node: The name of the node.
@@ -202,9 +204,9 @@ class Bench:
         """Return the messages in flight, oldest first.
 
         Args:
-            kind: Only messages of this class.
-            source: Only messages from this node.
-            target: Only messages to this node.
+            kind: If given, return only messages of this class.
+            source: If given, return only messages from this node.
+            target: If given, return only messages to this node.
         """
         return [
             envelope
@@ -228,7 +230,7 @@ class Bench:
         """Lose messages that are in flight.
 
         Args:
-            *envelopes: The messages. Without any, all are lost.
+            *envelopes: The messages to lose. If you pass none, all messages in flight are lost.
         """
         for envelope in envelopes or self.network.copy():
             self.network.remove(envelope)

@@ -48,7 +48,7 @@ UNREADABLE = ("unreadable-file", "value-unresolved")
 
 @dataclass(frozen=True, repr=False)
 class Check(HasVerdict):
-    """The result of `leadersim.check`. `print` shows them as the command does."""
+    """The result of `leadersim.check`. Printing it gives the same text as the command `leadersim check`."""
 
     _files: ParsedFiles
     _assessments: Sequence[Assessment]
@@ -67,7 +67,7 @@ class Check(HasVerdict):
 
     @property
     def findings(self) -> list[FileFinding]:
-        """The findings about the files, and then those about each election.
+        """The problems found in the files, followed by the findings for each election that they configure.
 
         Each finding's `place` gives the file, line and election. `print` omits findings whose severity is
         "detail".
@@ -118,7 +118,10 @@ class Check(HasVerdict):
         return pd.DataFrame(rows, columns=["election", "figure", "value", "censored"])
 
     def as_dict(self) -> dict[str, Any]:
-        """Return what `--json` prints: `status`, `findings`, `elections`, and the options to `set`."""
+        """Return the result as `leadersim check --json` prints it.
+
+        The keys are `status`, `findings`, `elections` and `set`, which has the suggested `--set` options.
+        """
         return {
             "status": self.status,
             "findings": [finding.as_dict() for finding in self.findings],
@@ -127,18 +130,18 @@ class Check(HasVerdict):
         }
 
     def as_markdown(self) -> str:
-        """Return what `print` shows as Markdown, for a pull request."""
+        """Return the printed form of this result as Markdown, to paste into a pull request."""
         return "\n".join(map(markdown.render, [self._overview(), *self._screens()]))
 
     def as_html(self) -> str:
-        """Return what `print` shows as a self-contained HTML page, with a chart of the failover times."""
+        """Return this result as a self-contained HTML page, with a chart of the failover times."""
         return html.page([self._overview()], self._screens(with_charts=True))
 
     def save(self, out: str | Path) -> list[Path]:
         """Save the scenarios that were simulated, in one directory per election, so that you can run them.
 
         Args:
-            out: The directory that receives them.
+            out: The directory in which to save the scenarios.
 
         Returns:
             The paths of the files.
@@ -236,23 +239,24 @@ def check(
     health_check: str | None = None,
     jobs: int | None = None,
 ) -> Check:
-    """Find the mistakes in configuration files and measure their elections, like `leadersim check`.
+    """Find mistakes in configuration files and simulate the elections they configure, like `leadersim check`.
 
     Most mistakes are found just by reading the files. leadersim then simulates a standard set of faults, with
-    fixed seeds, to measure results such as the failover time. This takes a few seconds for each election, or
-    up to a minute for a database. The results are cached.
+    fixed seeds, to measure results such as the failover time. This takes a few seconds for each leader
+    election that the files configure, or up to a minute for a database. The results are cached.
 
     Args:
         files: The manifest of a Kubernetes controller, or the configuration files of etcd, ZooKeeper, Consul,
             Vault, Nomad, Patroni or Redis Sentinel, and scrapes of etcd's `/metrics`. Together they describe
             one deployment. "-" is standard input. A name such as "kubernetes" or "etcd" stands for that
             system with its documented defaults.
-        require: Requirements such as "failover_time.p99 < 20s" or "survives.pause >= 5s". If one is not met,
-            the result recommends timers.
+        require: Requirements such as "failover_time.p99 < 20s" or "survives.pause >= 5s". If a requirement is
+            not met, the result recommends timeout settings.
         settings: Values that are missing from the files, as with `--set`. For example, pass
             `{"lease_duration": "60s"}`, or `{"etcd.members": 5}` if the files describe several elections.
-        detail: How much to simulate besides what `require` needs. "findings" adds nothing. "summary" adds the
-            main results, but only if there are no requirements. "full" simulates every fault.
+        detail: How much to simulate besides what `require` needs. With "findings", nothing else is simulated.
+            "summary" also measures the main results, but only if there are no requirements. "full" simulates
+            every fault.
         members: The number of running replicas or voting servers. This is short for
             `settings={"members": ...}`.
         rtt: The round-trip time between nodes, such as "30ms". By default it is taken from etcd's `/metrics`

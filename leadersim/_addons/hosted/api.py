@@ -100,15 +100,16 @@ def service(
 ) -> ProtocolSpec:
     """Wrap an unmodified Python service as a protocol that scenarios can run.
 
-    Each contender node runs its own copy of `main` with simulated time, randomness, threads, signals, sockets
-    and files. A copy that exits or raises is restarted as by a kubelet: after one second, and then with
-    back-off. Assign the result to a module-level name, such as `SPEC` in `my_service.py`, and give
-    `my_service:SPEC` as the protocol.
+    Each node that competes for leadership runs its own copy of `main` with simulated time, randomness,
+    threads, signals, sockets and files. A copy that exits or raises an exception is restarted, as Kubernetes
+    would restart a container: after one second, and then with back-off. Assign the result to a module-level
+    name, such as `SPEC` in `my_service.py`, and give `my_service:SPEC` as the protocol.
 
-    Without `servers`, or with only those in `writes`, the copies are peers that elect among themselves. Their
-    host names are n1, n2 and so on. Peers that call `leading(token=...)` guarantee one leader in each term,
-    as Raft does: no two nodes ever lead with the same token, under any fault. leadersim also checks that only
-    one of them leads at a time, but only if you pass `until` to `leading` or `tolerates` to this function.
+    If you pass no `servers`, or only servers that are also listed in `writes`, the copies are *peers*: they
+    elect a leader among themselves. Their host names are n1, n2 and so on. Peers that call
+    `leading(token=...)` guarantee one leader in each term, as Raft does: no two nodes ever lead with the same
+    token, under any fault. leadersim also checks that only one of them leads at a time, but only if you pass
+    `until` to `leading` or `tolerates` to this function.
 
     Args:
         main: The entry point: a module-level function or coroutine function. It should call `leading`. Each
@@ -125,30 +126,32 @@ def service(
         isolate: Shared packages that each copy should import separately. By default, the copies share only
             redis, kazoo, kubernetes, packages with extension modules, and whatever these import. List such a
             package here if the service patches it or keeps state in its globals.
-        lease: The seconds after which the lock or session of a silent holder expires. leadersim uses it to
-            choose the length of the faults in `fuzz`, and the recovery deadline. If `fuzz` measures a longer
-            lease, it uses the measured value. For peers, pass the longest election timeout.
+        lease: The number of seconds after which a lock or session expires if its holder stops renewing it.
+            leadersim uses it to choose the length of the faults in `fuzz`, and the recovery deadline. If
+            `fuzz` measures a longer lease, it uses the measured value. For peers, pass the longest election
+            timeout.
         tolerates: The faults under which the service guarantees at most one leader: "reset" of a connection,
             "partition", "pause", and "restart" of a server. Crashes of the service's own copies are always
-            included. A server that restarts also resets its connections and is unreachable for a while, so
-            tolerating that takes "reset" and "partition" as well as "restart". If two copies lead after any
-            other fault, leadersim reports that the run broke the service's assumptions. The default includes
-            "reset" unless a server is PostgreSQL, and "restart" if all servers keep their locks across a
-            restart (etcd, Kubernetes and ZooKeeper). Servers listed in `writes` do not affect the default. A
-            program that calls `leading(until=...)` also tolerates "partition" and "pause", and it tolerates
-            "reset" unless it takes an advisory lock.
+            included. A server that restarts also resets its connections and is unreachable for a while, so to
+            tolerate a restart you must list "reset" and "partition" as well as "restart". If two copies lead
+            after any other fault, leadersim reports that the run broke the service's assumptions. The default
+            includes "reset" unless a server is PostgreSQL, and "restart" if all servers keep their locks
+            across a restart (etcd, Kubernetes and ZooKeeper). Servers listed in `writes` do not affect the
+            default. A program that calls `leading(until=...)` also tolerates "partition" and "pause", and it
+            tolerates "reset" unless it takes an advisory lock.
         storage: How peers keep their term and vote. "synced" guarantees one leader in each term even after
-            power failures, which needs `os.fsync`. "unsynced" guarantees it until a machine loses power, and
-            "none", for a program that keeps them only in memory, until a copy restarts.
+            power failures, which needs `os.fsync`. With "unsynced", the guarantee holds only until a machine
+            loses power. Use "none" if the program keeps its term and vote only in memory; the guarantee then
+            holds only until a copy restarts.
 
     Returns:
-        The specification of the protocol.
+        A `ProtocolSpec` that represents your service. Pass it as the protocol to `run`, `sweep` or `fuzz`.
 
     Raises:
         UserError: The platform is not Linux, greenlet is not installed, `main` or a server cannot be imported
-            by name, an argument of `main` has no supported default, `writes` names an unknown server,
-            `lease` is not a number from 0.001 to 3600, `tolerates` names an unknown fault, or `storage` is
-            unknown or is given for the clients of a server.
+            by name, an argument of `main` has no supported default, `writes` names an unknown server, `lease`
+            is not a number from 0.001 to 3600, `tolerates` names an unknown fault, or `storage` is unknown or
+            is given for a service that elects its leader through a server.
         NotSimulated: gevent or eventlet has patched the standard library.
 
     Example:
@@ -370,15 +373,19 @@ def leading(
     """Register the functions that report whether this copy of the service is the leader.
 
     Call it from the `main` of a `service`. A later call replaces an earlier one. The functions take no
-    arguments and must not block. The simulator calls them whenever the program has run, and when the deadline
-    passes. The copy does not lead while any of them returns a false value, such as None or 0.
+    arguments and must not block. The simulator calls them each time your program has executed some code, and
+    when the deadline from `until` passes. The copy does not lead while any of them returns a false value,
+    such as None or 0.
 
     Args:
-        is_leader: Returns a truth value, such as True or the 1 of a Lua script.
-        until: Returns the deadline at which the leadership ends on the node's clock: seconds as
-            `time.monotonic()` or `time.time()` counts them, or a datetime (UTC if naive).
-        token: Returns the fencing token, a positive int that is higher for each new leader. For peers, that
-            is the term; see `service` for what they then guarantee.
+        is_leader: A function that returns whether this copy is the leader. Besides True and False, it may
+            return a value such as the 1 that a Redis Lua script returns.
+        until: A function that returns when the leadership ends, according to the node's own clock. The
+            deadline is in seconds, as `time.monotonic()` or `time.time()` counts them, or is a datetime (UTC
+            if naive).
+        token: A function that returns the fencing token, a positive int that is higher for each new leader.
+            If the copies elect a leader among themselves, return the term. See `service` for what leadersim
+            then checks.
 
     Raises:
         UserError: The caller is not a service in a simulation. The run also ends with this error if a
@@ -440,7 +447,7 @@ def report_exception(error: BaseException) -> None:
         TypeError: The argument is not an exception.
 
     Example:
-        A worker that survives the exceptions of its lock:
+        A worker that keeps running when its lock raises an exception:
 
         >>> from leadersim import report_exception
         >>> def work(lock, job):
