@@ -212,7 +212,8 @@ def _check_evidence(metrics: Metrics, expect: Sequence[Expectation] | None) -> I
         yield report_unknown("expect", "expectations-unknown")
     yield _check_recovery(metrics)
     if (facts.first_leader_ns or 0) > facts.start.duration_ns:
-        yield report_unknown("startup_time", "no-leader")._replace(fix={"warm_up": "auto"})
+        too_late = report_unknown("startup_time", "no-leader")
+        yield too_late if facts.start.warm_up_ns else too_late._replace(fix={"warm_up": "auto"})
     if facts.end.reason != "exception":  # or the run did not get as far as its faults
         yield from _check_faults(facts, with_threshold)
     yield from _check_invariants_watched(facts)

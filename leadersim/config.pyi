@@ -88,7 +88,7 @@ class Bully(_Protocol):
 
         Args:
             nodes: Number of members. A higher node number means a higher rank.
-            heartbeat_interval: Interval between the coordinator's heartbeats.
+            heartbeat_interval: Interval between the heartbeats of the leader, which Bully calls the coordinator.
             failure_timeout: How long a member waits without a heartbeat before it starts an election. Must be longer than heartbeat_interval.
             answer_timeout: How long a candidate waits for an answer from a higher-ranked member before it declares itself coordinator. Should exceed the longest round trip.
             coordinator_timeout: How long a candidate that received an answer waits for the new coordinator before it starts another election. Must be longer than answer_timeout.
@@ -119,11 +119,11 @@ class ConsulLock(_Protocol):
             nodes: Number of contenders, each with a Consul agent on its machine.
             servers: Number of Consul servers.
             session_ttl: The TTL of a session. Its owner renews it after half of this time, and the servers end it after twice this time without a renewal.
-            lock_delay: How long nobody can acquire the lock after its holder's session has ended. A waiting contender tries every 5s. Consul caps it at 60s.
+            lock_delay: How long nobody can acquire the lock after its holder's session has ended. A waiting contender tries every 5s. Consul limits the delay to 60s.
             serf_health: A session also ends when its agent fails the serfHealth check, as when its machine dies or is partitioned. false simulates a session that is created without checks.
-            suspicion_timeout: How long an agent is suspected before it counts as failed: gossip_lan.suspicion_mult seconds, times log10 of the number of agents if there are more than ten.
-            monitor_retries: How many times the holder retries a failed query of the lock before it steps down.
-            monitor_retry_time: The delay before each of those retries.
+            suspicion_timeout: How long Consul waits before it declares an unresponsive agent failed. Set it to your gossip_lan.suspicion_mult, in seconds. If you have more than ten agents, multiply that by log10 of their number yourself.
+            monitor_retries: The holder keeps asking Consul whether it still has the lock. If such a query fails, the holder retries it this many times before it steps down.
+            monitor_retry_time: How long the holder waits before it retries a failed query of its lock (see monitor_retries).
             grace_period: How long the holder keeps working after it learns that it has lost the lock. `consul lock` sends its child SIGTERM, and kills it after 5s. Set 0 for a child that ends at once.
             retry_interval: The delay after a failed attempt to acquire the lock. `consul lock` exits instead of retrying, so for that command this is the time until its supervisor restarts it.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
@@ -146,14 +146,14 @@ class Etcd(_Protocol):
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
-            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe` fault has erased a member's disk. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
             write_interval: How often other clients write to etcd; 0 means never. Lease renewals do not write to disk, so without such writes a slow disk may have no effect.
-            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (`when_stalled`). No release behaves like `always`.
-            lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases make this check only after three missed heartbeats (`when_stalled`). No release behaves like `always`.
+            lease_checkpoint_interval: How often etcd's leader replicates the time that is left on each lease, so that a new leader does not reset the lease to its full TTL. This applies only to leases that are longer than the interval. 0 disables checkpoints.
             recipe: The recipe that contenders use: Election.Campaign (election) or Mutex.Lock (mutex).
-            ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
+            ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd raises a shorter TTL to 1.5 times election_timeout.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
-            keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
+            keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, which is the default of etcd's Go client.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
@@ -170,10 +170,10 @@ class EtcdCluster(_Protocol):
             election_timeout: etcd's --election-timeout: a follower starts an election if it hears nothing from the leader for one to two times this long. Must be at least 5 heartbeat intervals and at most 50s. It is rounded down to whole heartbeat intervals.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             snapshot_count: etcd's --snapshot-count: the number of entries between snapshots.
-            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe` fault has erased a member's disk. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
             membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
-            voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
-            learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
+            voters: Number of servers that are voters at the start: 3 means the first three. 0 means all servers except the learners. Requires membership: single or joint.
+            learners: Number of servers that are learners (non-voting members) at the start. They are the next servers after the voters. Requires membership: single or joint.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
@@ -189,13 +189,13 @@ class EtcdNaiveBlindPut(_Protocol):
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
-            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe` fault has erased a member's disk. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
             write_interval: How often other clients write to etcd; 0 means never. Lease renewals do not write to disk, so without such writes a slow disk may have no effect.
-            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (`when_stalled`). No release behaves like `always`.
-            lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
-            ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases make this check only after three missed heartbeats (`when_stalled`). No release behaves like `always`.
+            lease_checkpoint_interval: How often etcd's leader replicates the time that is left on each lease, so that a new leader does not reset the lease to its full TTL. This applies only to leases that are longer than the interval. 0 disables checkpoints.
+            ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd raises a shorter TTL to 1.5 times election_timeout.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
-            keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
+            keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, which is the default of etcd's Go client.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
@@ -212,13 +212,13 @@ class EtcdNaiveKeyPerNode(_Protocol):
             heartbeat_interval: etcd's --heartbeat-interval: the interval between the leader's heartbeats, in whole milliseconds.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             servers: Number of members of the etcd cluster.
-            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe`. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
+            initial_cluster_state: etcd's --initial-cluster-state, which matters after a `wipe` fault has erased a member's disk. With `new`, a wiped member refuses to start if it can reach a peer. With `existing`, it rejoins once a leader has been elected since the wipe.
             write_interval: How often other clients write to etcd; 0 means never. Lease renewals do not write to disk, so without such writes a slow disk may have no effect.
-            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases confirm it after three missed heartbeats (`when_stalled`). No release behaves like `always`.
-            lease_checkpoint_interval: Interval at which the remaining TTL of longer leases is replicated, so that a leader change does not reset it. 0 disables checkpoints.
-            ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd grants at least 1.5 election timeouts.
+            ensure_leadership: When etcd's leader confirms that it still leads before it renews or revokes a lease. Use `never` for releases before 3.4.31 and 3.5.13, in which a leader whose disk hangs revokes all leases. Current releases make this check only after three missed heartbeats (`when_stalled`). No release behaves like `always`.
+            lease_checkpoint_interval: How often etcd's leader replicates the time that is left on each lease, so that a new leader does not reset the lease to its full TTL. This applies only to leases that are longer than the interval. 0 disables checkpoints.
+            ttl: TTL of a contender's session lease, in whole seconds. A crashed leader is replaced when its lease expires. etcd raises a shorter TTL to 1.5 times election_timeout.
             request_timeout: How long a contender waits for a reply before it treats the request as failed.
-            keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, as in clientv3.
+            keep_alive_time: Idle time after which a client pings a connection (DialKeepAliveTime). gRPC raises it to at least 10s, which is what etcdctl uses. 0 disables pings, which is the default of etcd's Go client.
             keep_alive_timeout: How long a client waits for the reply to a ping before it closes the connection (DialKeepAliveTimeout). etcdctl uses 6s.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
@@ -248,11 +248,11 @@ class Kubernetes(_Protocol):
             lease_duration: How long other contenders wait after the last observed renewal before they take over (LeaseDuration). Must be greater than renew_deadline, and is rounded down to whole seconds.
             renew_deadline: How long the leader retries a renewal before it steps down (RenewDeadline). Must be greater than 1.2 x retry_period.
             retry_period: Interval between attempts to renew the Lease (RetryPeriod). A waiting contender tries to acquire the Lease at random intervals of 1 to 2.2 times this value.
-            request_timeout: How long a contender waits for a reply (Timeout in rest.Config). With 0, it is derived as in the program that the preset models. By default that gives half of renew_deadline but at least 1 s.
+            request_timeout: How long a contender waits for a reply (Timeout in rest.Config). With 0, leadersim chooses the value that the preset's program would use. Without a preset, that is half of renew_deadline, but at least 1 s.
             http2: Use HTTP/2, which keeps its connection after a request has timed out, until a ping fails. HTTP/1.1 (DISABLE_HTTP2) opens a new one.
             release_on_cancel: Release the Lease when the leader gets SIGTERM or fails to renew (ReleaseOnCancel), so that its successor need not wait for it to expire.
             release_checks_holder: Release the Lease only if it still names this contender, as client-go 0.38 does. In 0.34 to 0.37, a replaced leader can release the Lease of its successor.
-            identities: Comma-separated fixed identities of the contenders, which must be distinct. A contender that is not covered by the list generates a new identity at each start.
+            identities: Comma-separated fixed identities of the contenders, which must be distinct. If the list is too short, each remaining contender generates a new identity at each start.
             is_leader: How the application decides that it is the leader: between OnStartedLeading and OnStoppedLeading (callbacks), or by calling IsLeader(), which compares identities and ignores expiry (identity).
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
@@ -266,9 +266,9 @@ class Lease(_Protocol):
         Args:
             nodes: Number of contenders.
             ttl: Lease duration: the row expires this long after each acquisition or renewal.
-            renew_interval: Interval between renewals. Must be shorter than ttl minus the safety margins; a third of ttl is typical.
+            renew_interval: Interval between renewals. Must be shorter than what is left of ttl after the holder has allowed for rate_bound, pause_bound and clock_error; a third of ttl is typical.
             poll_interval: Interval between a waiting contender's attempts to acquire the row.
-            request_timeout: How long a contender waits for a statement's result before it treats the statement as failed. If you set the protocol's `timeout`, this is raised to at least a quarter of that value.
+            request_timeout: How long a contender waits for a statement's result before it treats the statement as failed. If you set the protocol's `timeout`, leadersim raises request_timeout to at least a quarter of `timeout`.
             rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
             pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
             clock_error: Largest error of the database's wall clock to tolerate. The holder subtracts twice this from its lease.
@@ -276,7 +276,7 @@ class Lease(_Protocol):
             validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
             method: How the row is acquired: with one conditional UPDATE (update), or with a SELECT followed by an unconditional UPDATE (select-then-update, unsafe).
             replicas: Number of standby databases, 0 or 1. The standby is promoted if it stops hearing from the primary.
-            synchronous: Use synchronous replication: the primary acknowledges a commit only after the connected standby has stored it. PostgreSQL does not by default, so a failover can lose the lease.
+            synchronous: Use synchronous replication: the primary acknowledges a commit only after the connected standby has stored it. PostgreSQL does not wait for the standby by default, so a failover can lose the lease.
             replication_delay: Delay before the primary sends a commit to the standby.
             promote_after: How long the standby waits without hearing from the primary before it promotes itself.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
@@ -291,12 +291,12 @@ class LockServer(_Protocol):
         Args:
             nodes: Number of contenders.
             ttl: Lease duration: the server frees the lock this long after the last grant or renewal.
-            renew_fraction: Interval between renewals, as a fraction of ttl. Must be shorter than the lease minus its safety margins; 1/3 tolerates one missed renewal.
+            renew_fraction: Interval between renewals, as a fraction of ttl. The interval must be shorter than what is left of ttl after the holder has allowed for rate_bound and pause_bound; 1/3 tolerates one missed renewal.
             rate_bound: Largest clock rate error to tolerate, as a fraction below 1 (0.001 is 1,000 ppm). The holder shortens its lease by about twice this fraction.
             pause_bound: Longest process pause to tolerate. The holder subtracts it from its lease.
             validity_from: When the holder starts counting its lease: when it sends the request (send), or when the reply arrives (reply, unsafe).
             client_clock: The clock on which the holder measures its lease: monotonic, or wall (unsafe).
-            request_timeout: How long a contender waits for a reply before it treats the request as failed. If you set the protocol's `timeout`, this is raised to at least a quarter of that value.
+            request_timeout: How long a contender waits for a reply before it treats the request as failed. If you set the protocol's `timeout`, leadersim raises request_timeout to at least a quarter of `timeout`.
             poll_interval: Interval between a waiting contender's attempts to acquire the lock.
             waiters: How waiting contenders learn that the lock is free: by asking every poll_interval (poll), or from a notification that the server sends to the longest waiter (notify).
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
@@ -333,22 +333,22 @@ class Patroni(_Protocol):
             loop_wait: Interval of Patroni's loop, which renews the lock.
             retry_timeout: How long a request to the DCS is retried before the primary is demoted.
             watchdog: Whether the machines have a watchdog device, and Patroni uses it.
-            failsafe_mode: Whether the primary keeps running without the DCS while it reaches all members.
+            failsafe_mode: Whether a primary that cannot reach the DCS stays primary, as long as it can reach all other members.
             synchronous_mode: Whether a commit waits for a standby: false, true or quorum.
-            synchronous_mode_strict: Whether commits also wait if no standby is left.
+            synchronous_mode_strict: With synchronous_mode: whether commits block while no standby is available, instead of going ahead without one.
             synchronous_node_count: The number of standbys that a commit waits for. Only these standbys are sure to be eligible for promotion.
             maximum_lag_on_failover: A standby that is more than this many bytes of WAL behind is not promoted.
             primary_start_timeout: How long a crashed primary may take to recover before a failover.
-            use_pg_rewind: Whether an old primary that has diverged is rewound.
+            use_pg_rewind: Whether pg_rewind discards the writes that only an old primary has, so that it can rejoin as a standby.
             commit_size: Bytes of WAL for each write. Raise it to simulate a busier database.
             replication_lag: Time from a commit until its WAL leaves the primary.
             replay_lag: Time from the arrival of WAL on a standby until it is replayed. A promotion waits for the replay to finish.
             status_time: Time that a status request to Patroni takes, not counting network latency. If more WAL arrives during the request, two standbys can each conclude that the other is ahead.
-            promotion_time: Time from the end of replay to the first write.
-            shutdown_time: Duration of the checkpoint of a fast shutdown.
+            promotion_time: Time that a promoted standby needs before it accepts writes, once it has replayed all its WAL.
+            shutdown_time: Time that PostgreSQL needs to write its final checkpoint in a fast shutdown.
             recovery_time: Duration of PostgreSQL's crash recovery.
             rewind_time: Duration of pg_rewind or pg_basebackup.
-            boot_time: Time from a watchdog's reset to Patroni's start.
+            boot_time: Time until Patroni starts again after the watchdog has rebooted its machine.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
@@ -359,18 +359,18 @@ class Raft(_Protocol):
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
-            election_timeout: A follower starts an election if it hears from no leader for this long. The timeout is drawn from this range at each reset. The paper suggests 150-300ms.
+            election_timeout: A follower starts an election if it hears from no leader for this long. It picks a random timeout from this range each time it restarts its timer. The Raft paper suggests 150-300ms.
             heartbeat_interval: Interval between the leader's heartbeats. Must be shorter than the minimum election_timeout; a third to a tenth of it is typical.
             pre_vote: A server starts an election only after a majority has confirmed that it would vote for it. This keeps a server that rejoins after a partition from disrupting the leader.
             check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
-            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. 0 checks once per election timeout, as etcd does.
+            leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. With 0, the leader checks for a majority once per election timeout, as in etcd.
             voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout. This keeps a removed server from deposing the leader, and lease reads rely on it.
             reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
-            clock_drift_bound: For reads: lease, the assumed maximum ratio between the rates of two clocks. The lease is shortened by this factor.
+            clock_drift_bound: How many times faster one server's clock may run than another's: 1.02 allows 2%. With `reads: lease`, the leader divides the length of its lease by this number.
             leadership_transfer: The leader hands leadership to a follower on an admin command, and when it gets SIGTERM.
             membership: How the membership can change: fixed (not at all), single (one voter at a time) or joint (joint consensus).
-            voters: Number of initial voters, counted from the first server. 0 means all servers except the learners. Requires membership: single or joint.
-            learners: Number of initial learners (non-voting members), counted after the voters. Requires membership: single or joint.
+            voters: Number of servers that are voters at the start: 3 means the first three. 0 means all servers except the learners. Requires membership: single or joint.
+            learners: Number of servers that are learners (non-voting members) at the start. They are the next servers after the voters. Requires membership: single or joint.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
             preset: Start from the defaults of this product; other keys in the block override them.
@@ -385,10 +385,10 @@ class RedisSentinel(_Protocol):
             replicas: Number of replicas. The first master is n1, and its replicas are n2, n3 and so on.
             quorum: Number of sentinels that must agree that the master is down (the last argument of `sentinel monitor`). A failover also needs the votes of a majority of all sentinels.
             down_after_milliseconds: How long a PING may stay unanswered before a sentinel considers a server down.
-            failover_timeout: Time limit for each step of a failover. After a failed attempt, such as a split vote, a sentinel waits twice as long before it tries again.
+            failover_timeout: Time limit for each step of a failover. After a failed attempt, such as a split vote, a sentinel waits for twice this time before it tries again.
             parallel_syncs: Number of replicas that are pointed to the new master at the same time.
             master_reboot_down_after_period: How long a restarted master may take to load its data before it is considered down. 0 is no limit.
-            min_replicas_to_write: A master refuses writes while it has fewer replicas within min_replicas_max_lag.
+            min_replicas_to_write: A master refuses writes unless at least this many replicas have sent it an acknowledgement within min_replicas_max_lag.
             min_replicas_max_lag: How long a replica still counts towards min_replicas_to_write after its last acknowledgement, in whole seconds. 0 turns the check off.
             wait_replicas: Clients send `WAIT` with this number after each write, and regard the write as confirmed only when that many replicas have it. This is a choice of the application, not a setting of Redis.
             replica_priority: The priority of each Redis server from n1 on, such as `100 10 0`. The replica with the lowest number is promoted, but never one with 0. By default all have 100.
@@ -407,11 +407,11 @@ class Redlock(_Protocol):
             servers: Number of independent Redis nodes. Must be odd.
             ttl: Lock duration: each Redis node expires the key this long after it was set or extended.
             node_timeout: How long a client waits for each Redis node. servers x node_timeout must be shorter than ttl; Redis suggests 5 to 50 ms for a 10 s lock.
-            drift_factor: Allowance for clock drift, as a fraction of ttl. The holder subtracts it from the lock's validity.
+            drift_factor: Allowance for clock drift, as a fraction of ttl. The holder stops using the lock this much before it expires.
             retry_delay: Upper bound on the random delay before a client retries a failed acquisition.
-            renew_fraction: Interval between extensions of the lock, as a fraction of ttl. Must be shorter than the lock's validity.
+            renew_fraction: Interval between extensions of the lock, as a fraction of ttl. The interval must end before the holder stops using the lock (see drift_factor).
             persistence: What a Redis node persists across a restart: nothing (none), a snapshot on SIGTERM only, as stock Redis does (snapshot), or an append-only file with all but the last second (everysec) or with every write (always).
-            restart_wait: After a restart, a Redis node ignores requests for ttl (delayed restart). Redis has no such setting, so the operator must arrange it. It is required for safety unless persistence is always.
+            restart_wait: After a restart, a Redis node ignores requests for ttl (delayed restart). Redis has no such setting, so the operator must arrange it. Redlock is unsafe without this wait, unless you set `persistence: always`.
             client_clock: The clock on which the holder measures the lock's validity: monotonic, or wall (unsafe).
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
@@ -425,7 +425,7 @@ class Ring(_Protocol):
         Args:
             nodes: Number of members. Each sends to the next one in the ring, and the last sends to the first.
             heartbeat_interval: Interval between the leader's heartbeats.
-            failure_timeout: How long a member waits without a heartbeat before it starts an election. Must be longer than heartbeat_interval and hop_timeout. A leader is guaranteed only if it exceeds nodes x hop_timeout.
+            failure_timeout: How long a member waits without a heartbeat before it starts an election. Must be longer than heartbeat_interval and hop_timeout. An election is sure to succeed only if this timeout exceeds nodes x hop_timeout.
             fault_tolerant: Acknowledge each hop, skip unresponsive members and retry elections. Otherwise one crash or lost message blocks the election, as in the original algorithm.
             hop_timeout: How long a member waits for its successor's acknowledgement before it skips that successor. Should exceed the longest round trip.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
@@ -440,7 +440,7 @@ class Shedlock(_Protocol):
             nodes: Number of instances that schedule the job.
             lock_at_most_for: lockAtMostFor, or EX in Redis: the lock expires this long after it was taken, even if the job is still running.
             lock_at_least_for: lockAtLeastFor: the lock stays taken for this long even if the job ends sooner, so that a node whose clock is behind does not repeat the same run.
-            job_duration: How long the job runs. With 0 it runs until 50 ms before the next run is due. The workload distributed-lock ends it sooner, when it releases the lock.
+            job_duration: How long the job runs. With 0 it runs until 50 ms before the next run is due. With the workload distributed-lock, the job ends early when that workload releases the lock.
             interval: Interval between scheduled runs. They are due at the same wall-clock time on every node, as with cron, and the first is due when the scenario starts.
             time: Whose wall clock sets and checks the expiry: that of each node (client), or that of the store (database), as with usingDbTime() and in Redis.
             unlock: Which lock a finished job releases: only its own (own), or whichever lock is present, even if a later run holds it (any, as with a plain DEL).
@@ -461,10 +461,10 @@ class VaultCluster(_Protocol):
             performance_multiplier: performance_multiplier in storage "raft": scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. It has no limit.
             pre_vote: Vault has pre-vote since 1.18, and no setting for it. false simulates an older release.
             cleanup_dead_servers: As in `vault operator raft autopilot set-config`: the active node removes a dead server, which lowers the quorum. That server does not get its vote back when it returns.
-            dead_server_last_contact_threshold: How long a server must be silent before it counts as dead. Must be at least one minute. The count restarts when another node becomes active.
+            dead_server_last_contact_threshold: How long a server must be silent before it counts as dead. Must be at least one minute. This time starts again from zero when another node becomes active.
             min_quorum: No dead server is removed if fewer voters than this would remain. Must be at least 3 if cleanup_dead_servers is on.
             server_stabilization_time: How long a server that joins must be healthy before it may vote.
-            setup_time: How long a new leader takes to become the active node. In a real Vault, this grows with the number of mounts and the load. In the log, it lasts from "acquired lock" to "post-unseal setup complete".
+            setup_time: How long a new leader takes to become the active node. In a real Vault, this grows with the number of mounts and the load. To measure yours, take the time in Vault's log from "acquired lock" to "post-unseal setup complete".
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
         """
@@ -547,8 +547,8 @@ class ConfigUpdates(_Workload):
         Args:
             interval: Interval at which the leader publishes a new configuration.
             subscribers: Number of subscribers that receive each configuration.
-            work: Time from the leadership check to committing the configuration. Must be shorter than interval.
-            retry: Timeout after which a request to the registry is retried. Set it above the round-trip time.
+            work: Time between a node checking that it is the leader and committing the configuration. Must be shorter than interval.
+            retry: How long the leader waits before it retries a request to the registry, which stores the configurations. Set it above the round-trip time.
             fenced: The registry and the subscribers check fencing tokens and reject old leaders.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
@@ -567,10 +567,10 @@ class DatabasePrimary(_Workload):
             loyal: Each client stays with one server (the first client with the first server, and so on) and does not follow redirects, as in Jepsen.
             reads: Fraction of the commands that are reads, from 0 to 100%. The others are writes.
             keys: Number of keys. Each command picks one uniformly, so fewer keys cause more conflicts.
-            external: Use an external store even if the protocol has a replicated log or replicas. Other protocols always use one.
+            external: Keep the data in a store outside the cluster, even if the protocol could keep it in its own log or replicas. A protocol that has neither always uses an external store.
             fenced: The external store checks fencing tokens and rejects old leaders.
             work: Time from reading a row to writing it. Applies only to an external store.
-            health_check: For a primary with replicas: the interval at which each client asks which node is the primary, as HAProxy asks Patroni or a Redis client asks Sentinel. With 0, a client stays with a server as long as that confirms its writes, even if it has been replaced.
+            health_check: For a primary with replicas: the interval at which each client asks which node is the primary, as HAProxy asks Patroni or a Redis client asks Sentinel. With 0, a client stays with a server as long as the server confirms its writes, even if another node has become the primary.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
 
@@ -594,7 +594,7 @@ class ExternalStore(_Workload):
 
         Args:
             rate: Writes per second from each node that believes it is the leader.
-            work: Time from the leadership check to sending the write. A pause during it can cause a stale write. Must be shorter than the interval between writes.
+            work: Time between a node checking that it is the leader and sending the write. If the node is paused in between, it may write after it has been replaced. Must be shorter than the interval between writes.
             fenced: The store checks fencing tokens and rejects writes from old leaders.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
@@ -605,10 +605,10 @@ class JobScheduler(_Workload):
 
         Args:
             interval: Time between two scheduled jobs.
-            work: Time from the leadership check to starting the job. Must be shorter than interval. A leader that learns in this time that it was replaced does not start the job.
+            work: Time between a node checking that it is the leader and starting the job. Must be shorter than interval. A leader that learns in this time that it was replaced does not start the job.
             catch_up: A new leader skips jobs that are overdue by more than this. Set it above the failover time to miss no jobs.
-            late_after: A job counts as late or early if it starts more than this long after or before it was due, not counting work and the usual latency.
-            retry: Timeout after which a request to the executor is retried. Set it above the round-trip time.
+            late_after: A job counts as late or early if it starts more than this long after or before it was due, not counting the `work` setting and the usual network latency.
+            retry: How long the leader waits before it retries a request to the executor, which runs the jobs. Set it above the round-trip time.
             fenced: The executor checks fencing tokens and rejects old leaders.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
@@ -618,7 +618,7 @@ class RateLimiter(_Workload):
         r"""the leader admits requests up to a limit; anomalies: too many or too few admitted
 
         Args:
-            rate: Requests per second from all clients together. Set it above limit / window to exercise the limit.
+            rate: Requests per second from all clients together. The limit is reached only if this exceeds limit / window.
             clients: Number of clients.
             attempt_timeout: Timeout after which an unanswered request is retried. Must be at most deadline. 0 means 300ms, or three round trips if those take longer.
             deadline: A client stops retrying a command this long after it first sent it.
@@ -628,8 +628,8 @@ class RateLimiter(_Workload):
             limit: Maximum number of requests admitted in one window.
             window: Duration of one window.
             reload_counts: A new leader asks the backend how many requests it has served in this window. Otherwise it counts from zero, like a limiter that keeps its count only in memory.
-            work: Time from checking leadership and the counter to forwarding the request. Must be shorter than window.
-            retry: Timeout after which a request to the backend is retried. Set it above the round-trip time.
+            work: Time that the leader takes to forward a request, after checking that it still leads and is below the limit. Must be shorter than window.
+            retry: How long the leader waits before it retries a request to the backend, which serves the admitted requests. Set it above the round-trip time.
             fenced: The backend checks fencing tokens and rejects old leaders.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
         """
@@ -640,8 +640,8 @@ class Clocks(_Clocks):
 
         Args:
             drift: how fast or slow the clocks run; with 1%, the leader's clock is 1% slow and the clocks of the other contenders and the servers are 1% fast; you can also give a distribution, or a value for each node, as in {n1: -100ppm, clients: ...}
-            offset: initial offset of all wall clocks, or {n1: -2s, ...}
-            drift_model: how the rate error changes over time (default: constant)
+            offset: how far ahead the wall clocks are at the start (behind, if negative); give one value for all nodes, or one for each, as in {n1: -2s, ...}
+            drift_model: how the drift of the clocks changes over time (default: constant)
             ntp: correction of the wall clocks (default: none)
         """
 
@@ -670,24 +670,24 @@ class Liveness(_Liveness):
         r"""A recovery test, which heals all faults and then requires a leader to serve clients by a deadline.
 
         Args:
-            within: deadline for a leader to serve, counted from heal_at + settle
+            within: how soon a leader must serve clients, counted from heal_at + settle
             heal_at: time at which all faults end and all stopped processes restart
             settle: how long to wait after heal_at before `crash` and `isolate` take effect and the `within` deadline starts counting (default 0s)
             steady: after the deadline, how long the same leader must lead without interruption
-            crash: nodes that are down during the check, such as minority
-            isolate: nodes that are isolated during the check, such as leader
+            crash: nodes to keep down while the others must recover, such as minority
+            isolate: nodes to keep isolated while the others must recover, such as leader
             each_must_lead: kill each contender once it leads, and require that all have led by the deadline; the run then ends
         """
 
 class MustTolerate(_MustTolerate):
     def __init__(self, *, clock_rate: _rateBound | None = None, clock_error: _duration | None = None, pause: _duration | None = None, delay: _duration | None = None, lost_state: bool | None = None) -> None:
-        r"""Limits within which the protocol must be safe, even if they exceed its own assumptions. Normally, leadersim does not blame the protocol for a violation if the run broke one of the protocol's assumptions, such as its bound on pauses. With `must_tolerate: {pause: 30s}`, a violation after a pause of up to 30 s still fails the run. It is excused only if the run exceeded both this limit and the protocol's own.
+        r"""Faults that must not cause a safety violation, even if they exceed the protocol's own assumptions. Normally, leadersim does not blame the protocol for a violation if the run broke one of the protocol's assumptions, such as its bound on pauses. With `must_tolerate: {pause: 30s}`, a violation after a pause of up to 30 s still fails the run. A violation is excused only if the pause was longer than both 30 s and the protocol's own bound.
 
         Args:
-            clock_rate: maximum clock rate error
-            clock_error: maximum offset of a wall clock from simulation time
-            pause: maximum process pause
-            delay: maximum message delay
+            clock_rate: the protocol must be safe if clocks run fast or slow by up to this much
+            clock_error: the protocol must be safe if wall clocks are wrong by up to this much
+            pause: the protocol must be safe if processes are paused for up to this long
+            delay: the protocol must be safe if messages are delayed for up to this long
             lost_state: whether the protocol must stay safe after a disk is wiped or a lock is deleted
         """
 
@@ -697,14 +697,14 @@ class Network(_Network):
 
         Args:
             latency: one-way latency (1ms if it is set nowhere)
-            loss: fraction of messages that are lost, or a burst model
+            loss: fraction of messages that are lost, or `burst` to lose several in a row
             duplicate: fraction of messages that are delivered twice
             reorder: fraction of messages that are delayed, by default by 0 to 10ms
             fifo: deliver the messages of each link in the order of sending
             bandwidth: bandwidth of each link (default: unlimited)
             jitter: variation of a constant latency: 20ms with a jitter of 5ms means 15ms..25ms
             regions: nodes in regions, with round-trip times between them
-            links: overrides for some links; the last one that applies wins
+            links: different properties for some links; if several entries set the same property of a link, the last one wins
         """
 
 class Nodes(_Nodes):
@@ -724,12 +724,12 @@ class Trigger(_Trigger):
         Args:
             event: the name of the event
             node: count only events at these nodes
-            term: count only events whose term meets this condition
-            nth: trigger on every nth matching event
-            record: with saving and saved: only this record type, such as hard_state
-            message: with received: only this message type, such as request_vote
-            request: with request_sent: only requests that begin like this, where * stands for any text
-            lasting: with leader_elected and leader_serves: trigger once the node has led for this long
+            term: count only events whose election term meets this condition, such as 3 or ">= 3"
+            nth: trigger only on every nth matching event: 2 means the second, the fourth and so on
+            record: with the events saving and saved: count only disk records of this type, such as hard_state
+            message: with the event received: count only messages of this type, such as request_vote
+            request: with the event request_sent: count only requests that begin with this text, where * stands for any text
+            lasting: with the events leader_elected and leader_serves: trigger once the node has led for this long
         """
 
 class Expect(dict[str, Any]):
@@ -784,8 +784,8 @@ class Scenario(_Scenario):
         r"""A cluster, the faults injected into it, and the expected outcome.
 
         Args:
-            schema: version of the file format; version 2 has no warm-up by default
-            name: words in lower case, joined by hyphens (default: the name of the file)
+            schema: version of the file format; in version 2, `warm_up` defaults to 0s
+            name: the scenario's name, in lower-case words joined by hyphens (default: the name of the file)
             title: a heading for results: one line of free text
             description: what happens in the scenario, and what it demonstrates
             start: time of day at which the run starts, so that you can write times such as 14:01:20
@@ -799,15 +799,15 @@ class Scenario(_Scenario):
             network: latency, loss and other link properties
             clocks: clock drift, offset and NTP correction
             disk: disk latency, stalls and torn writes
-            initial: logs on disk at the start (default: empty)
+            initial: the log entries that each server has on disk when the run starts (default: none)
             nodes: message processing time and start time of processes
-            liveness: heal all faults, then require a leader to serve by a deadline
-            faults: faults to inject; each has one timing and one action
+            liveness: a test of recovery: end all faults at a given time, then require a working leader by a deadline
+            faults: the faults to inject; each says when it happens (such as `at: 10s`) and what happens (such as `crash: leader`)
             stop_when: event that ends the run early; if there is split brain at that moment, the run continues for one more client_timeout
             stop_after_faults: end the run this long after its last fault has ended (or begun, if it has no duration)
             client_timeout: how long a write may wait before the cluster counts as unavailable
             tie_break: order of simultaneous events: as scheduled (fifo) or random (seeded)
-            must_tolerate: limits within which the protocol must be safe
+            must_tolerate: the largest pause, delay or clock error under which you require the protocol to be safe
             accept: known limitations of the model that should not make a run inconclusive, such as [packet-loss]
             preconditions: conditions that must hold, or the run is inconclusive
             expect: expectations on metrics, such as {failover_time: < 5s}; the run fails if one is not met

@@ -99,37 +99,37 @@ class Campaign(_Campaign):
             campaign: nodes that start an election
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
         """
 
 class DeleteLock(_DeleteLock):
     def __init__(self, delete_lock: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, key: str | None = None) -> None:
-        r"""Delete a contender's lock from the lock service: the znode, the key, the row or the Lease. If each contender has its own znode or key, targeting a waiting contender deletes its place in the queue. If all contenders share one lock, it is deleted only if one of the targets holds it. `delete_lock: leader` targets the holder that the lock service has on record, even if that node has crashed. For a real program, it targets the copy that was leader most recently.
+        r"""Delete a contender's lock from the lock service: the znode, the key, the row or the Lease. If each contender has its own znode or key, targeting a waiting contender deletes its place in the queue. If all contenders share one lock, it is deleted only if one of the targets holds it. `delete_lock: leader` targets the holder that the lock service has on record, even if that node has crashed. If you simulate your own program, it targets the node that was leader most recently.
 
         Args:
             delete_lock: contenders whose lock, or place in the queue, is deleted
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
-            key: if your own service stores several keys, the prefix of the key that is its lock
+            key: if your own program stores several keys in the lock service, the prefix of the key that is its lock
         """
 
 class Members(_Members):
@@ -140,15 +140,15 @@ class Members(_Members):
             members: the members to add, promote or remove
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
         """
 
@@ -157,20 +157,20 @@ class Transfer(_Transfer):
         r"""Ask a leader to hand its leadership over to another node.
 
         Args:
-            transfer: node that hands over: leader, or service leader
+            transfer: the node that gives up its leadership: `leader`, or `service leader` for the leader of the servers
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
-            to: next leader (default: the leader chooses)
+            to: the node that should become leader (default: the current leader chooses)
         """
 
 class ClockFault(_ClockFault):
@@ -181,15 +181,15 @@ class ClockFault(_ClockFault):
             clock: the nodes and the kind of fault
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
         """
@@ -202,15 +202,15 @@ class DiskFault(_DiskFault):
             disk: the nodes and the kind of fault
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
         """
@@ -223,17 +223,17 @@ class Drift(_Drift):
             drift: how fast or slow the clocks run; with `node`, 5% is fast and -5% is slow
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
-            for_: the duration (default: unlimited)
+            for_: how long the fault lasts (default: unlimited)
             node: only the clocks of these nodes
         """
 
@@ -245,18 +245,18 @@ class Bridge(_Bridge):
             bridge: nodes that reach both halves
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
-            mode: drop: messages are lost (default); hold: they arrive after healing
+            mode: what happens to messages on a link that is cut: they are lost (drop, the default), or arrive when the link works again (hold)
         """
 
 class Cut(_Cut):
@@ -267,18 +267,18 @@ class Cut(_Cut):
             cut: the links to cut
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
-            mode: drop: messages are lost (default); hold: they arrive after healing
+            mode: what happens to messages on a link that is cut: they are lost (drop, the default), or arrive when the link works again (hold)
         """
 
 class Degrade(_Degrade):
@@ -289,15 +289,15 @@ class Degrade(_Degrade):
             degrade: the links and their new properties
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
         """
@@ -307,21 +307,21 @@ class Flap(_Flap):
         r"""Cut and restore links alternately.
 
         Args:
-            flap: the links, and their up and down times
+            flap: the links that flap, and how long they work and are cut each time
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
-            mode: drop: messages are lost (default); hold: they arrive after healing
+            mode: what happens to messages on a link that is cut: they are lost (drop, the default), or arrive when the link works again (hold)
         """
 
 class Heal(_Heal):
@@ -332,15 +332,15 @@ class Heal(_Heal):
             heal: always all, since faults cannot be healed one by one
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
         """
 
@@ -352,20 +352,20 @@ class Isolate(_Isolate):
             isolate: nodes that are isolated
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
-            direction: in: the nodes receive nothing; out: nothing that they send arrives
-            silent_after: cut the other direction too after this long, to imitate TCP, which stops sending when it gets no acknowledgements
-            mode: drop: messages are lost (default); hold: they arrive after healing
+            direction: which messages are blocked: those to the nodes (in), those from the nodes (out), or both
+            silent_after: with `direction` in or out: block the other direction too after this long, to imitate TCP, which stops sending when it gets no acknowledgements
+            mode: what happens to messages on a link that is cut: they are lost (drop, the default), or arrive when the link works again (hold)
         """
 
 class Latency(_Latency):
@@ -376,15 +376,15 @@ class Latency(_Latency):
             latency: the one-way latency, which replaces the usual one
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             node: only the links to and from these nodes (default: all links)
@@ -395,18 +395,18 @@ class Loss(_Loss):
         r"""Lose packets on all links, or on those to and from a `node`.
 
         Args:
-            loss: fraction of messages that are lost, or a burst model
+            loss: fraction of messages that are lost, or `burst` to lose several in a row
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
             node: only the links to and from these nodes (default: all links)
@@ -420,18 +420,18 @@ class Partition(_Partition):
             partition: the groups, such as [leader, others]
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
-            mode: drop: messages are lost (default); hold: they arrive after healing
+            mode: what happens to messages on a link that is cut: they are lost (drop, the default), or arrive when the link works again (hold)
         """
 
 class ResetConnections(_ResetConnections):
@@ -442,15 +442,15 @@ class ResetConnections(_ResetConnections):
             reset_connections: nodes whose connections are reset
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             to: only the connections with these nodes (default: all)
         """
@@ -463,18 +463,18 @@ class Ring(_Ring):
             ring: always true, since this fault has no targets
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration (default: until healed)
-            mode: drop: messages are lost (default); hold: they arrive after healing
+            mode: what happens to messages on a link that is cut: they are lost (drop, the default), or arrive when the link works again (hold)
         """
 
 class Crash(_Crash):
@@ -485,15 +485,15 @@ class Crash(_Crash):
             crash: nodes whose process is killed
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: time until the process restarts (default: never)
             process: if a node runs several programs, the one to affect, such as patroni (default: all)
@@ -507,15 +507,15 @@ class Freeze(_Freeze):
             freeze: nodes whose machine is frozen
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
         """
@@ -528,15 +528,15 @@ class Pause(_Pause):
             pause: nodes whose process is paused
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
             process: if a node runs several programs, the one to affect, such as patroni (default: all)
@@ -550,15 +550,15 @@ class PowerOff(_PowerOff):
             power_off: nodes whose machine dies
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: time until the process restarts (default: never)
         """
@@ -571,15 +571,15 @@ class Restart(_Restart):
             restart: nodes whose process is restarted
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
         """
 
@@ -591,15 +591,15 @@ class Slow(_Slow):
             slow: nodes that are slowed down
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
             factor: how many times longer each message takes, such as 10x
@@ -613,15 +613,15 @@ class Stop(_Stop):
             stop: nodes whose process is stopped
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: time until the process restarts (default: never)
             grace_period: time until a process that has not exited is killed
@@ -636,36 +636,36 @@ class Wipe(_Wipe):
             wipe: nodes that lose their disk
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: time until the process restarts (default: never)
         """
 
 class Lose(_Lose):
     def __init__(self, lose: Literal['request', 'reply'], *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, isolate_for: _positiveDuration | None = None) -> None:
-        r"""Lose one request of a service, or its reply, by resetting its connection at both ends. The trigger `request_sent` selects the request. The program sees the same reset in both cases, so it cannot know whether the server has executed the request.
+        r"""Lose one request that your own program sends, or its reply, by resetting the connection at both ends. Choose the request with `when` and the event `request_sent`. The program sees the same reset whether the request or the reply is lost, so it cannot know whether the server has executed the request.
 
         Args:
-            lose: request: it never reaches the server; reply: the server executes the request, but its reply is lost
+            lose: what is lost: the request before it reaches the server (request), or the reply after the server has executed the request (reply)
             at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one period)
+            first: with `every`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
-            from_: with `rate`: the earliest time (default 0s)
+            from_: with `rate`: the earliest time at which the fault may occur (default 0s)
             until: with `every` or `rate`: stop injecting the fault at this time
-            when: when an event occurs
+            when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
-            stream: the ID of the fault's random number stream (default: the fault's index in the list)
+            stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             isolate_for: after the reset, the sender reaches no other node for this long
         """

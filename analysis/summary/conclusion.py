@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator, Sequence, Sized
 from operator import itemgetter
 
 from analysis.findings import ANOMALY_CODES
@@ -32,27 +32,48 @@ def join_reasons(reasons: Sequence[Reason]) -> str:
     return ", and ".join(clauses)
 
 
-def describe_fencing(passed: Sequence[Runs]) -> Iterator[str]:
-    """Yield why these configurations pass in spite of split brain, and whether fencing was needed."""
-    is_one_run = sum(each.runs for each in passed) == 1
-    with_split_brain = 0
-    with_rejections = 0
-    for runs in passed:
-        with_split_brain += runs.runs_with("split_brain_time") or 0
-        with_rejections += count_runs_with_rejections(runs) or 0
+def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> Iterator[str]:
+    """Yield why these configurations pass in spite of split brain, and whether fencing was needed.
 
-    # Split brain without fencing is unsafe, so no configuration that has it is among these.
+    Split brain without fencing is unsafe, so no configuration that has it is among these. If
+    `others_failed`, the verdict has just referred to these as "the other runs".
+    """
+    with_split_brain = set()
+    with_rejections = set()
+    for index, runs in enumerate(passed):
+        with_split_brain.update((index, seed) for seed in runs.above_zero("split_brain_time"))
+        if count_runs_with_rejections(runs):
+            with_rejections.update((index, seed) for seed in runs.above_zero("rejected_writes"))
+    is_one_run = sum(each.runs for each in passed) == 1
+
+    def count(runs: Sized) -> str:
+        return f"{len(runs):,} of them" if others_failed else format_count(len(runs), "run")
+
     if with_split_brain:
-        where = "" if is_one_run else f" in {format_count(with_split_brain, 'run')}"
-        outcome = "The run passes" if with_split_brain == 1 else "These runs pass"
+        where = "" if is_one_run else f" in {count(with_split_brain)}"
+        outcome = "The run passes" if len(with_split_brain) == 1 else "These runs pass"
         yield f"Two nodes acted as leader at the same time (split brain){where}."
         yield f"{outcome} because the store checks fencing tokens."
 
     if with_rejections and is_one_run:
         writes = sum(passed[0].values("rejected_writes").values())
         yield f"Fencing rejected {format_count(writes, 'write')}."
+    elif with_split_brain:
+        yield _describe_rejections(with_rejections & with_split_brain, with_rejections - with_split_brain)
     elif with_rejections:
-        yield f"Fencing rejected a write in {format_count(with_rejections, 'run')}."
+        yield f"Fencing rejected a write in {count(with_rejections)}."
+
+
+def _describe_rejections(in_split_brain: Sized, in_other_runs: Sized) -> str:
+    """Return in how many runs fencing rejected a write. Split brain is neither needed nor enough for that."""
+    places = []
+    if in_split_brain:
+        places.append(f"in {format_count(len(in_split_brain), 'run')} with split brain")
+    if in_other_runs:
+        places.append(f"in {format_count(len(in_other_runs), 'run')} without split brain")
+    if not places:
+        return "The store did not have to reject any write."
+    return f"Fencing rejected a write {', and '.join(places)}."
 
 
 def list_allowed_problems(findings: Sequence[Finding]) -> list[Reason]:

@@ -25,6 +25,7 @@ from analysis.render import (
 from analysis.replay_command import ReplayCommand
 from analysis.report.incident import IncidentAnalysis
 from analysis.result import Result
+from analysis.summary.conclusion import NOTHING_UNSAFE
 from leadersim._explain.ablation import Ablation, Diagnosis
 from leadersim._explain.blame import Blame
 from leadersim._explain.injected import InjectedFault
@@ -479,7 +480,7 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
         names.append(f"{fault.name} ({place})")
     sentences = [explained.finding.text, *_causes(explained, names)]
     if explained.is_outage and summary._is_nothing_unsafe:
-        sentences.insert(0, "Nothing unsafe happened.")
+        sentences.insert(0, NOTHING_UNSAFE)
     label = "CONCLUSION"
     if diagnosis.is_tentative:
         label = "TENTATIVE"

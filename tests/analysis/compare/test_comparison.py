@@ -151,9 +151,11 @@ def test_a_rare_cause_does_not_decide_the_typical_election_time() -> None:
     )
 
 
-@pytest.mark.parametrize(("failover_ns", "status"), [(S, "pass"), (None, "inconclusive")])
+@pytest.mark.parametrize(
+    ("failover_ns", "status", "count"), [(S, "pass", "3 runs"), (None, "inconclusive", "3 of them")]
+)
 def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
-    failover_ns: int | None, status: str
+    failover_ns: int | None, status: str, count: str
 ) -> None:
     store: dict[str, Any] = {"needs_quorum_to_serve": False, "resources": ("store",), "fenced": True}
     split = summary_of(lambda _: [*rival(6), *crash(8 * S, "n1", 1)], 3, "rivals", **store)
@@ -161,9 +163,8 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     comparison = Comparison([split, slow])
 
     assert (split.status, comparison.status) == ("pass", status)
-    assert (
-        "(split brain) in 3 runs. These runs pass because the store checks" in comparison._conclusion().text
-    )
+    assert f"(split brain) in {count}. These runs pass because the store" in comparison._conclusion().text
+    assert "The store did not have to reject any write." in comparison._conclusion().text
     assert "Nothing unsafe" not in comparison._conclusion().text
 
 

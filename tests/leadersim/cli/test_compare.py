@@ -127,6 +127,32 @@ def test_the_screen_says_how_each_protocol_is_set_up() -> None:
     assert "fenced store and needs its one server." in screen
 
 
+def test_a_random_timeout_is_named_when_the_timeout_is_varied() -> None:
+    scenario = WARM | {"duration": "1s"}
+    varied = compare(scenario, ["raft", "lease"], vary={"timeout": ["1s", "3s"]}, seeds=1, jobs=1)
+
+    assert "picks a random timeout from a range, such as 1s to 2s." in " ".join(str(varied).split())
+
+
+def test_rejected_writes_are_counted_apart_from_split_brain() -> None:
+    """On resuming, only the ZooKeeper leader believes that it leads, but both finish their write."""
+    workload = {"name": "external-store", "rate": "1/s", "work": "990ms", "fenced": True}
+    pause = {"at": "2500ms", "pause": "leader", "for": "10s"}
+    scenario = WARM | {"workload": workload, "faults": [pause]}
+    screen = " ".join(str(compare(scenario, ["lease", "zookeeper"], seeds=1, jobs=1)).split())
+
+    assert "rejected a write in 1 run with split brain, and in 1 run without split brain." in screen
+
+
+def test_a_warm_up_is_suggested_only_to_a_scenario_without_one() -> None:
+    """No node can be elected before the partition heals, which is after the scenario's duration."""
+    apart = {"at": "0s", "partition": [["n1"], ["n2"], ["n3"]], "for": "2s"}
+    scenario = WARM | {"duration": "1s", "faults": [apart]}
+
+    assert "'warm_up': 'auto'" in str(run(scenario | {"warm_up": "0s"}))
+    assert "'warm_up': 'auto'" not in str(run(scenario | {"warm_up": "1s"}))
+
+
 def test_unequal_numbers_of_nodes_are_named() -> None:
     scenario = WARM | {"protocol": {"name": "lease", "timeout": "4s"}}
     (notice,) = compare(scenario, ["lease", "raft"], seeds=1, jobs=1).notices
