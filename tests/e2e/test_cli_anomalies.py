@@ -71,7 +71,7 @@ def test_run_names_the_method_of_fencing(scenario: str, fence: str) -> None:
     done = leadersim("run", str(scenario_file(scenario)), "-v")
 
     assert done.returncode == 0
-    assert f"fencing {fence}" in " ".join(done.stdout.split())
+    assert f"The store fences writes {fence}" in " ".join(done.stdout.split())
 
 
 @pytest.mark.slow

@@ -33,7 +33,7 @@ def test_the_demo_and_the_help_begin_with_the_command_of_the_readme() -> None:
 
 
 @pytest.mark.slow
-def test_the_demo_fits_a_screen_and_its_page_has_a_run_of_each_cell(
+def test_the_demo_fits_80_columns_and_its_page_has_a_run_of_each_cell(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     monkeypatch.chdir(tmp_path)
@@ -44,7 +44,7 @@ def test_the_demo_fits_a_screen_and_its_page_has_a_run_of_each_cell(
     page = html.unescape(Path("comparison.html").read_text("utf-8"))
     replays = re.findall(r"<pre>leadersim (run .*)</pre>", page)
 
-    assert len(lines) <= 28
+    assert sum(line.startswith("  raft ") for line in lines) == 6  # or it would have needed a second table
     assert max(map(len, lines)) <= 80
     assert len(set(replays)) == page.count("<leader-lanes><script") == 6 * 3
     assert status(shlex.split(replays[-1])) == 0

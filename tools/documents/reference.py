@@ -140,7 +140,10 @@ def _describe_value(about: dict[str, Any], depth: int = 0) -> str:
         return ", ".join(f"`{_format_yaml(each)}`" for each in about.get("enum", [about.get("const")]))
     ways = about.get("anyOf") or about.get("oneOf")
     if ways and depth < 3:
-        return " or ".join(dict.fromkeys(_describe_value(way, depth + 1) for way in ways))
+        texts = list(dict.fromkeys(_describe_value(way, depth + 1) for way in ways))
+        if texts == [f"list of: {texts[-1]}", texts[-1]]:
+            return f"one or a list of: {texts[-1]}"
+        return " or ".join(texts)
     if "items" in about:
         return f"list of: {_describe_value(about['items'], depth + 1)}" if depth < 3 else "list"
     if "pattern" in about and "description" in about and depth:
