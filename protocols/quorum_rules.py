@@ -68,8 +68,8 @@ class ClusterView:
             down or paused.
         cut: The directed links that deliver nothing, as pairs of source and target.
         primaries: The current leaders among the servers of a separate lock service, such as ZooKeeper.
-        obstacles: For each replica whose data forbids its promotion, the reason: "no data", "lag",
-            "old timeline", "not a member" or "link down".
+        obstacles: For each replica that must not be promoted, the reason: "no data", "lag", "not a member",
+            "link down", or "old timeline" if it still follows the history of an earlier primary.
         synchronous: With synchronous replication, an object that holds the `primary`, its synchronous
             `standbys` and their `quorum`, as the protocol last recorded them. Otherwise None.
         log_ends: The term and the index of the last entry in each running server's log. It is empty unless
@@ -268,9 +268,9 @@ class NoQuorum(QuorumRules):
     """The rules of a protocol in which any running contender can elect itself, as in Bully.
 
     Attributes:
-        needed_to_serve: As in `QuorumRules`.
-        never_elected: As in `QuorumRules`.
-        setting: As in `QuorumRules`.
+        needed_to_serve: Whether a leader needs its quorum for everything that it does; see `QuorumRules`.
+        never_elected: The names of the contenders that are configured never to become leader.
+        setting: The setting that excludes the `never_elected` contenders, as messages should name it.
 
     Example:
         >>> from leadersim.protocol import ClusterView, NoQuorum
@@ -307,9 +307,9 @@ class IndependentServers(QuorumRules):
     A contender must reach `needed` servers directly.
 
     Attributes:
-        needed_to_serve: As in `QuorumRules`.
-        never_elected: As in `QuorumRules`.
-        setting: As in `QuorumRules`.
+        needed_to_serve: Whether a leader needs its quorum for everything that it does; see `QuorumRules`.
+        never_elected: The names of the contenders that are configured never to become leader.
+        setting: The setting that excludes the `never_elected` contenders, as messages should name it.
         needed: How many servers a contender must reach in order to lead.
 
     Example:

@@ -96,8 +96,8 @@ class Distribution:
     def percentile(self, name: str) -> Observed | None:
         """Return a nearest-rank percentile, or None if there are too few runs for it.
 
-        The result is marked as censored if it is only a lower bound, because it depends on durations that had
-        not ended when their runs did.
+        A run can end before the measured time does, for example in the middle of an election. If the
+        percentile depends on such a run, it is only a lower bound, and its `censored` attribute is true.
 
         Args:
             name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
