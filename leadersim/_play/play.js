@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 06d1fa6a7c60a6fa1eca6bdb3f5514892854afde4bc5eb41db37e13da50cc143
+/* built by `make -C page bundles` from sources with a hash of 16d6334a5f2d1fdbf744bc832237aa562d0c292360513696a3000237605afee2
   With Preact:
   The MIT License (MIT)
   
