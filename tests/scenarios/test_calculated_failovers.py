@@ -73,13 +73,28 @@ def test_etcd_on_one_site() -> None:
     assert same([each["election_time"] for each in found], etcd(0.1, [0.0005, 0.0005], 0.0005), besides=0.02)
 
 
+THREE_REGIONS = """
+schema: 3
+duration: 20s
+protocol: {name: etcd-cluster, nodes: 3, heartbeat_interval: 200ms, election_timeout: 2200ms}
+network:
+  regions:
+    place: {n1: virginia, n2: ireland, n3: tokyo}
+    matrix:    # round-trip times between AWS regions, measured by cloudping.co
+      virginia: {virginia: 5ms, ireland: 68ms, tokyo: 147ms}
+      ireland: {virginia: 68ms, ireland: 2ms, tokyo: 202ms}
+      tokyo: {virginia: 146ms, ireland: 202ms, tokyo: 4ms}
+disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
+faults:
+  - {at: 12s..13s, power_off: leader}
+"""
+
+
 @pytest.mark.slow
 def test_etcd_over_three_regions() -> None:
     """etcd with one member in each of three regions elects as calculated, whichever member led."""
-    scenario = page("etcd", "regions.yaml")
+    scenario = yaml.safe_load(THREE_REGIONS)
     regions = scenario["network"]["regions"]
-    scenario["protocol"]["nodes"] = 3
-    regions["place"] = dict(zip(("n1", "n2", "n3"), regions["matrix"], strict=True))
 
     def trip(a: str, b: str) -> float:
         there, back = (regions["place"][node] for node in (a, b))
