@@ -100,8 +100,11 @@ def shown(arguments: str, capsys: Capture) -> list[str]:
     return [" ".join(line.split()) for line in capsys.readouterr().out.splitlines() if line]
 
 
-def test_the_list_of_protocols_has_one_line_for_each(capsys: Capture) -> None:
+def test_the_list_of_protocols_has_one_line_for_each(
+    capsys: Capture, monkeypatch: pytest.MonkeyPatch
+) -> None:
     """A last line points to the details."""
+    monkeypatch.setattr(registry, "_registered", {})  # earlier tests may have registered their own
     *lines, footer = shown("protocols", capsys)
 
     assert [line for line in lines if line in registry.FAMILIES] == list(registry.FAMILIES)

@@ -113,7 +113,7 @@ def test_recovery_cases_raise_no_false_alarm(protocol: str) -> None:
     assert not any(outcome.finding for outcome in run_recovery_cases(protocol))
 
 
-BACKS_OFF = """
+SERVICE_THAT_BACKS_OFF = """
 import os, time, leadersim, redis
 def main():
     client, until, wait = redis.Redis("redis", socket_timeout=2, retry=None), 0, 1
