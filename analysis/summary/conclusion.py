@@ -38,8 +38,9 @@ def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> 
     Split brain without fencing is unsafe, so no configuration that has it is among these. If
     `others_failed`, the verdict has just referred to these as "the other runs".
     """
-    with_split_brain = set()
-    with_rejections = set()
+    # Each run is identified by the index of its configuration and its seed.
+    with_split_brain: set[tuple[int, int]] = set()
+    with_rejections: set[tuple[int, int]] = set()
     for index, runs in enumerate(passed):
         with_split_brain.update((index, seed) for seed in runs.above_zero("split_brain_time"))
         if count_runs_with_rejections(runs):

@@ -28,7 +28,6 @@ def main():
     time.sleep(1e6)
 SPEC = leadersim.service(main, {"redis": leadersim.servers.redis})
 """
-BACKS_OFF = "tests.mutants.short:BACKS_OFF_FOR_EVER"
 MINUTE = 60 * SECOND
 
 

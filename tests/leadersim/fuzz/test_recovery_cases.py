@@ -111,21 +111,3 @@ def test_a_recovery_includes_neither_the_outage_nor_the_next_failover() -> None:
 @pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if name != "patroni"])
 def test_recovery_cases_raise_no_false_alarm(protocol: str) -> None:
     assert not any(outcome.finding for outcome in run_recovery_cases(protocol))
-
-
-SERVICE_THAT_BACKS_OFF = """
-import os, time, leadersim, redis
-def main():
-    client, until, wait = redis.Redis("redis", socket_timeout=2, retry=None), 0, 1
-    leadersim.leading(until=lambda: until)
-    while True:
-        asked = time.monotonic()
-        try:
-            if client.set("lock", 1, nx=True, ex=2):
-                until = asked + 1
-            wait = 1
-        except redis.RedisError:
-            wait = min(2 * wait, float(os.environ["CAP"]))
-        time.sleep(wait)
-SPEC = leadersim.service(main, {"redis": leadersim.servers.redis}, lease=3)
-"""
