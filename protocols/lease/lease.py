@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from collections import deque
 from collections.abc import Callable, Iterator
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from functools import partial
 
 from protocols.api import (
@@ -407,6 +407,25 @@ class KeepAlive:
 # The database -------------------------------------------------------------------------------------
 
 
+class DatabaseImage(Image):
+    """The disk of a database server. A server that steps down loses its row in the same write.
+
+    With two writes, a crash between them would leave a standby with commits of the old timeline. It would
+    then acknowledge the new primary's commits with the same serial numbers, without storing them.
+    """
+
+    def apply(self, record: object) -> None:
+        """Store a record in place of the previous one of its class."""
+        super().apply(record)
+        has_stepped_down = isinstance(record, Promoted) and not record.primary and not record.synced
+        if has_stepped_down:
+            super().apply(EMPTY)
+
+    def copy(self) -> DatabaseImage:
+        """Return an independent copy."""
+        return DatabaseImage(*self._last.values())
+
+
 class Database(TcpServer):
     """A database server that executes statements on one row serially and ships commits to its standby."""
 
@@ -600,8 +619,7 @@ class Database(TcpServer):
         self._unacknowledged.clear()
         self._unshipped.clear()
         self.row = EMPTY
-        self.host.save(Promoted(timeline, False, False))
-        self.host.save(EMPTY)
+        self.host.save(Promoted(timeline, False, False))  # `DatabaseImage` discards the row with it
         self._alive.cancel()
         self.host.follow("newer timeline")
 
@@ -743,7 +761,10 @@ SPEC = ProtocolSpec(
     deviations_of="lease",
     summary="A lease in a database row (UPDATE ... WHERE expires_at < now), with a fencing token",
     parameters=DatabaseRowParameters,
-    roles=(contender_role(RowContender), server_role(Database, lambda parameters: 1 + parameters.replicas)),
+    roles=(
+        contender_role(RowContender),
+        replace(server_role(Database, lambda parameters: 1 + parameters.replicas), storage=DatabaseImage),
+    ),
     check=check,
     derive_timers=derive_timers,
     rules=partial(latency_rules, "request_timeout", check),

@@ -332,6 +332,23 @@ def test_a_promoted_standby_saves_and_announces_the_next_timeline() -> None:
     assert solo.sent() == [KeepAlive(5, 0, complete=False)]
 
 
+def test_a_crash_while_stepping_down_cannot_keep_commits_of_the_old_timeline() -> None:
+    """With its own commit 7, the new standby would acknowledge another commit 7 without storing it."""
+    _, server = SPEC.roles
+    disk = server.storage()
+    assert isinstance(disk, Image)
+    disk.apply(Row("n1", 4, TTL, 7))
+    deposed = database(image=disk.copy(), replicas=1, synchronous=True)
+    deposed.hear(KeepAlive(2, 6, complete=False), "s2")
+    first_save = next(effect for effect in deposed.host.take() if isinstance(effect, Saved))
+    disk.apply(first_save.record)
+
+    restarted = database(image=disk.copy(), replicas=1, synchronous=True)
+    restarted.hear(Wal(2, Row("n2", 4, TTL, 7)), "s2")
+
+    assert restarted.process.row.owner == "n2"
+
+
 def test_a_deposed_primary_is_not_promoted_before_it_has_caught_up() -> None:
     """The deposed primary has discarded its row, so it would grant a lease that is already held."""
     solo = database(replicas=1, synchronous=True)
