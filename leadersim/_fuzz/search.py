@@ -14,16 +14,15 @@ those branches, found no more held-out mutants in the same CPU time.
 from __future__ import annotations
 
 import sys
-import time  # noqa: TID251  CPU time ends the search, but never influences a test case
 from collections import deque
-from collections.abc import Iterator
+from collections.abc import Callable, Generator, Iterable, Iterator
 from contextlib import closing, suppress
 from dataclasses import dataclass, field, replace
 from functools import lru_cache
 from itertools import count, islice
 from math import inf
 from pathlib import Path
-from typing import Literal
+from typing import Literal, NamedTuple
 from uuid import UUID, uuid4  # noqa: TID251  tells apart equal searches on the same workers
 
 from analysis.formatting import format_count, format_duration
@@ -49,6 +48,7 @@ from leadersim._sweep.pools import Pool
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, Attempt
+from sim.engine.garbage_collection import quiet_collector
 from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.rng.streams import Seed
@@ -239,6 +239,17 @@ class CaseOutcome:
     evidence: Evidence = field(default_factory=Evidence)
 
 
+class FamilyResult(NamedTuple):
+    """What a worker returns for a family."""
+
+    outcomes: list[CaseOutcome]
+    used_s: float  # of CPU time
+    left_s: float  # of the worker's budget
+
+
+FamilyResults = Generator[FamilyResult, None, None]
+
+
 class _Worker:
     """The state that a process keeps between the families of one search."""
 
@@ -253,11 +264,8 @@ def _worker(target: FuzzTarget, search: UUID | None) -> _Worker:
     return _Worker(target)
 
 
-def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
-    """Run the test cases of a family in order.
-
-    Return their outcomes, the CPU seconds used, and those that are left of this worker's budget.
-    """
+def run_family(family: Family) -> FamilyResult:
+    """Run the test cases of a family in order."""
     started_s = cpu_s()
     outcomes = []
     worker = _worker(family.target, family.search)
@@ -279,8 +287,8 @@ def run_family(family: Family) -> tuple[list[CaseOutcome], float, float]:
     used_s = cpu_s() - started_s
     if family.is_saved:
         worker.joined_s += used_s
-        return outcomes, used_s, inf
-    return outcomes, used_s, end_s - cpu_s()
+        return FamilyResult(outcomes, used_s, inf)
+    return FamilyResult(outcomes, used_s, end_s - cpu_s())
 
 
 def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
@@ -320,6 +328,7 @@ def _run_recovery_cases(target: FuzzTarget, scenarios: CaseGenerator, seed: int)
             yield _run(target, Trial(case, STEPS_MAX), is_long=True)
 
 
+@quiet_collector()  # that of `explore` ends too early, because its result still holds the world
 def _explore(target: FuzzTarget, cases: StepCases, number: int) -> CaseOutcome:
     ran = explore(cases.setup(number), number)
     work = round(STEP_WORK * ran.execution.events)
@@ -423,34 +432,31 @@ class FuzzSearch:
     def run(self, limits: SearchLimits, pool: Pool) -> Counterexample | None:
         """Return the first counterexample, or None at the limits."""
         stats = self.stats
-        batches = self._batches()
         search = uuid4()
         last = sys.maxsize if limits.cases is None else limits.cases
 
         def limited(family: Family) -> Family:
             return replace(family, cases=last - stats.cases, limits=limits, search=search)
 
-        while True:
-            started_s = time.process_time()
-            batch = next(batches)
-            stats.cpu_s += time.process_time() - started_s
-            with closing(pool.map(run_family, map(limited, batch))) as results:
-                for family, (outcomes, used_s, left_s) in zip(batch, results, strict=True):
-                    if family.kind == "long":
-                        self._long_work += sum(outcome.work for outcome in outcomes)
-                    self.left_s = min(self.left_s, left_s)
-                    stats.cpu_s += used_s
-                    for outcome in outcomes[: last - stats.cases]:
-                        if found := self._take(outcome):
-                            return found
-                    # However costly its test cases are, a correct protocol must be able to pass.
-                    is_done = limits.is_work_done(stats) and stats.cases >= CASES_MIN
-                    if is_done or stats.cases >= last or self.left_s <= 0:
-                        self.corpus.skip_rest(self._finished)
-                        stats.missed = [p for p in self.corpus.required() if p not in self._finished]
-                        stats.unchecked |= self._find_unchecked()
-                        stats.is_finished = True
-                        return None
+        def run_families(families: Iterable[Family]) -> FamilyResults:
+            return pool.map(run_family, map(limited, families))
+
+        with closing(self._run_batches(run_families)) as results:
+            for result in results:
+                self.left_s = min(self.left_s, result.left_s)
+                stats.cpu_s += result.used_s
+                for outcome in result.outcomes[: last - stats.cases]:
+                    if found := self._take(outcome):
+                        return found
+                # However costly its test cases are, a correct protocol must be able to pass.
+                is_done = limits.is_work_done(stats) and stats.cases >= CASES_MIN
+                if is_done or stats.cases >= last or self.left_s <= 0:
+                    break
+        self.corpus.skip_rest(self._finished)
+        stats.missed = [path for path in self.corpus.required() if path not in self._finished]
+        stats.unchecked |= self._find_unchecked()
+        stats.is_finished = True
+        return None
 
     def _find_unchecked(self) -> dict[str, str]:
         checked = self.stats.checked
@@ -465,19 +471,31 @@ class FuzzSearch:
             checked -= {"election_safety", "monotone_term"}
         return lacks
 
-    def _batches(self) -> Iterator[list[Family]]:
-        """Yield the files, and then batches without end. Each is planned once the previous one has run."""
+    def _run_batches(self, run: Callable[[Iterable[Family]], FamilyResults]) -> FamilyResults:
+        """Yield the results of the files, and then those of batches without end.
+
+        A batch begins with long and reseeded cases. Their number depends on the work done so far, so they
+        cannot start until the previous batch has ended. The ordinary families depend on no result, so the
+        workers run them ahead, across the ends of batches.
+        """
         saved = self.corpus.counterexamples()
-        yield [
-            Family(self.target, self.first, trial, is_saved=trial.source in saved)
-            for trial in self.corpus.own()
-        ]
-        families = self._families()
+        files = []
+        for trial in self.corpus.own():
+            files.append(Family(self.target, self.first, trial, is_saved=trial.source in saved))
+        yield from run(files)
+
         planned = 0
-        for index in count():
-            size = max(BATCH, planned // 8)
-            planned += size
-            yield [*self._plan_long_cases(index), *islice(self._reseeded(), size), *islice(families, size)]
+        with closing(run(self._families())) as ordinary:
+            for index in count():
+                size = max(BATCH, planned // 8)
+                planned += size
+                dependent = [*self._plan_long_cases(index), *islice(self._reseeded(), size)]
+                with closing(run(dependent)) as results:
+                    for family, result in zip(dependent, results, strict=True):
+                        if family.kind == "long":
+                            self._long_work += sum(outcome.work for outcome in result.outcomes)
+                        yield result
+                yield from islice(ordinary, size)
 
     def _plan_long_cases(self, batch: int) -> list[Family]:
         """Return the recovery cases if they are due, and as many long cases as their share of work allows."""

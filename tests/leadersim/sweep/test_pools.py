@@ -7,8 +7,8 @@ import os
 import signal
 import sys
 import time
-from collections.abc import Iterator
-from concurrent.futures import BrokenExecutor
+from collections.abc import Callable, Iterator
+from concurrent.futures import BrokenExecutor, Future
 from dataclasses import replace
 from importlib import import_module
 from itertools import count, islice
@@ -75,6 +75,32 @@ def test_map_gives_the_same_results_and_work_although_a_worker_dies(own: Path) -
 
     assert first_four(LocalPool(1, setup=[UserCode.of("own").register])) == first_four(Pool())
     assert (own / "died").exists()
+
+
+def test_a_map_goes_on_after_another_has_replaced_the_workers() -> None:
+    """The fuzzer has two maps open at once. Replacing the workers cancels the calls that have not begun."""
+
+    class Cancelling(pools._Workers):
+        workers = 2
+        is_new = False
+
+        def call(self, function: Callable[[pools.A], pools.B], argument: pools.A) -> Future[pools.B]:
+            if self.is_new or argument == -1:
+                return super().call(function, argument)
+            if argument == -9:
+                raise BrokenExecutor
+            cancelled: Future[pools.B] = Future()
+            cancelled.cancel()
+            cancelled.set_running_or_notify_cancel()
+            return cancelled
+
+        def rebuild(self) -> None:
+            self.is_new = True
+
+    pool = Cancelling()
+    outer = pool.map(operator.neg, [-1, -2, -3])
+
+    assert [next(outer), *pool.map(operator.neg, [-9]), *outer] == [1, 9, 2, 3]
 
 
 def send_half(marker: Path) -> None:
