@@ -46,13 +46,20 @@ from analysis.measures.uncertainty import (
 )
 from analysis.measures.unreplaced_leaders import measure_unreplaced_s
 from protocols.api import SECOND
-from sim.trace.expectation import HIGHER_IS_BETTER, PERCENTILES, VIOLATION_PREFIX, Expectation
+from sim.trace.expectation import (
+    HIGHER_IS_BETTER,
+    PERCENTILES,
+    VIOLATION_PREFIX,
+    Expectation,
+    split_percentile,
+)
 from sim.trace.records import LOST_COMMIT, HiddenProblem, ReadsChecked, Violated
 
 Outcome = Literal["failed", "unknown", "ok"]
 OUTCOMES: tuple[Outcome, ...] = ("failed", "unknown", "ok")
 """From the worst to the best."""
 Kind = Literal["harm", "evidence", "precondition", "expect"]
+CheckSubject = tuple[str, str, Kind]
 Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
 
 HARM_NOT_SIMULATED = "harm-not-simulated"
@@ -89,7 +96,7 @@ class CheckResult(NamedTuple):
         return self.outcome == "failed" and 0 < self.wait_s == self.observed
 
     @property
-    def subject(self) -> tuple[str, str, Kind]:
+    def subject(self) -> CheckSubject:
         """What the same check has in common in all runs."""
         return self.name, self.limit, self.kind
 
@@ -407,14 +414,29 @@ def merge_checks(of_runs: Sequence[CheckResult]) -> CheckResult:
         counting = [check for check in of_runs if check.outcome == "ok" or not check.one_seed_suffices]
 
     worst = min(counting, key=_rank)
-    seeds = set()
+    runs_by_seed = {}  # a run may have two checks on one subject, and a condensed check has many runs
     fixes = []
     for check in counting:
         if check.outcome == worst.outcome:
-            seeds.add(check.seed)
+            runs_by_seed[check.seed] = check.runs
             fixes.append(check.fix)
     is_unsafe = any(check.is_unsafe for check in of_runs)
-    return worst._replace(runs=len(seeds), is_unsafe=is_unsafe, fix=combine_fixes(fixes))
+    return worst._replace(runs=sum(runs_by_seed.values()), is_unsafe=is_unsafe, fix=combine_fixes(fixes))
+
+
+def condense_checks(of_runs: list[CheckResult]) -> list[CheckResult]:
+    """Return a few checks that can stand in for these when they are merged with those of further runs.
+
+    Different outcomes stay apart, because a later run may void one of them (`one_seed_suffices`). The checks
+    of a percentile are all kept, since `check_percentile` needs that of every run.
+    """
+    if len(of_runs) == 1:
+        return of_runs
+    _, percentile = split_percentile(of_runs[0].name, METRICS)
+    if percentile:
+        return of_runs
+    by_outcome = group_by(of_runs, lambda check: (check.outcome, check.one_seed_suffices))
+    return [merge_checks(alike) for alike in by_outcome.values()]
 
 
 def _rank(check: CheckResult) -> tuple[int, bool, float]:

@@ -7,7 +7,7 @@ from dataclasses import replace
 
 from analysis.grouping import group_by
 from analysis.render import Finding, by_severity
-from analysis.summary.findings import SUBJECTS
+from analysis.summary.aggregate import SUBJECTS
 from analysis.summary.summary import Summary
 
 _CAUSES = ("protocol", "exception", "message", "reason", "expected")

@@ -53,13 +53,15 @@ def is_same_leader_elected(runs: Runs) -> bool:
     slowest = _find_slowest_cause(runs)
     if slowest is None or slowest.blocked:  # the wait decides the time, whoever wins afterwards
         return False
-    elections = []
-    for change in runs.rows("leader_changes"):
+    elections = 0
+    reelections = 0
+    columns = "fault", "blocked_time", "from_last_contact", "planned", "old_leader", "new_leader"
+    for change in runs._tables.select("leader_changes", *columns):
         cause = change["fault"], change["blocked_time"] > 0, change["from_last_contact"]
         if cause == (slowest.fault, slowest.blocked, slowest.from_last_contact) and not change["planned"]:
-            elections.append(change)
-    reelections = sum(change["new_leader"] == change["old_leader"] for change in elections)
-    return 2 * reelections >= len(elections)
+            elections += 1
+            reelections += change["new_leader"] == change["old_leader"]
+    return 2 * reelections >= elections
 
 
 def split_brain_time(runs: Runs) -> Spread | None:

@@ -5,6 +5,7 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
+from itertools import chain
 from typing import NamedTuple, final
 
 from analysis.confidence import Estimate, quantile, rank
@@ -38,6 +39,21 @@ def longest_of(observations: Iterable[Observed | None]) -> Observed | None:
     if not known:
         return None
     return Observed(max(known).value, any(observed.censored for observed in known))
+
+
+def find_quantile(exact: Sequence[float], lower_bounds: Sequence[float], probability: float) -> Observed:
+    """Return a nearest-rank quantile. It is censored if it depends on how large the bounded values are.
+
+    >>> find_quantile([1, 2], lower_bounds=[3], probability=0.5)
+    Observed(value=2, censored=False)
+    >>> find_quantile([2, 3], lower_bounds=[1], probability=0.5)
+    Observed(value=2, censored=True)
+    """
+    position = rank(len(exact) + len(lower_bounds), probability) - 1
+    in_order = sorted(exact)
+    lowest = sorted([*in_order, *lower_bounds])[position]
+    highest = in_order[position] if position < len(exact) else math.inf
+    return Observed(lowest, highest > lowest)
 
 
 @dataclass(slots=True)
@@ -93,6 +109,21 @@ class Distribution:
         """All observations, in ascending order."""
         return sorted(observed for of_run in self.by_seed.values() for observed in of_run)
 
+    @property
+    def _has_lower_bounds(self) -> bool:
+        return any(observed.censored for observed in chain.from_iterable(self.by_seed.values()))
+
+    def _split_values(self) -> tuple[list[float], list[float]]:
+        """Return the exact values and the lower bounds, unsorted, which is faster than `observations`."""
+        exact = []
+        lower_bounds = []
+        for observed in chain.from_iterable(self.by_seed.values()):
+            if observed.censored:
+                lower_bounds.append(observed.value)
+            else:
+                exact.append(observed.value)
+        return exact, lower_bounds
+
     def percentile(self, name: str) -> Observed | None:
         """Return a nearest-rank percentile, or None if there are too few runs for it.
 
@@ -105,15 +136,13 @@ class Distribution:
         probability, needed = PERCENTILES[name]
         if self.runs < needed:
             return None
-        observations = self.observations
-        position = rank(len(observations), probability) - 1
-        highest = sorted(math.inf if censored else value for value, censored in observations)[position]
-        return Observed(observations[position].value, highest > observations[position].value)
+        exact, lower_bounds = self._split_values()
+        return find_quantile(exact, lower_bounds, probability)
 
     @property
     def median(self) -> Estimate | None:
         """The median with its 95 % confidence interval, or None if any value is only a lower bound."""
-        if not self.by_seed or any(censored for _, censored in self.observations):
+        if not self.by_seed or self._has_lower_bounds:
             return None
         return quantile([[value for value, _ in of_run] for of_run in self.by_seed.values()], 0.5)
 
@@ -123,7 +152,8 @@ class Distribution:
 
         It is empty if there are fewer than 16 values, or if the values are all practically equal.
         """
-        values = [value for value, censored in self.observations if not censored]
+        values, _ = self._split_values()
+        values.sort()
         if len(values) < 2 * _BINS or self.format(Observed(values[0])) == self.format(Observed(values[-1])):
             return ""
         counts = [0] * _BINS

@@ -12,7 +12,7 @@ from analysis.formatting import (
     format_duration,
     format_time_of_day,
 )
-from analysis.measures.columns import AT_LEAST, Row, by_line
+from analysis.measures.columns import AT_LEAST, Row, line_of
 from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.election_time import TIMES
 from analysis.plots.captions import Captions
@@ -94,7 +94,7 @@ def failover_cdf(
     absent = [label for label in _label_groups(runs, of_run, captions) if label not in plotted]
 
     # Faults of different scenarios can have the same index.
-    if by is None and (len(by_line(rows_of(table))) > 1 or table["cause"].nunique() > 1):
+    if by is None and (len(set(map(line_of, rows_of(table)))) > 1 or table["cause"].nunique() > 1):
         titles = map(line_title, table["cause"], table["blocked_time"] > 0, table["from_last_contact"])
         table = table.assign(cause=list(titles))
         keys.append("cause")

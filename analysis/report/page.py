@@ -168,7 +168,7 @@ def _choose_trace_level(summary: Summary) -> str:
 
 def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:
     """Name the faults, which a table of many runs does only if they led to an election or an outage."""
-    names = dict.fromkeys(row["name"] for summary in summaries for row in summary.rows("faults"))
+    names = dict.fromkeys(row["name"] for summary in summaries for row in summary._faults)
     return [Paragraph(f"Faults: {'; '.join(names)}", minor=True)] if names else []
 
 

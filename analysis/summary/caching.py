@@ -1,7 +1,7 @@
 """A cache for values that are computed from a `Summary`, to which `add` can append runs at any time.
 
 A summary does not know the objects that hold it, such as a `Sweep`, so it cannot clear their caches. Instead,
-each object notices by itself that the number of rows has changed. Use `cached_until_add` rather than
+each object notices by itself that runs were added. Use `cached_until_add` rather than
 `functools.cached_property` for anything that depends on those rows.
 """
 
@@ -14,8 +14,8 @@ from typing import Protocol, TypeVar, cast
 
 class _HasRows(Protocol):
     @property
-    def _row_count(self) -> int:
-        """The number of rows in all the summaries that this object is computed from."""
+    def _revision(self) -> int:
+        """A number that grows when runs are added to any summary that this object is computed from."""
 
 
 _Owner = TypeVar("_Owner", bound=_HasRows)
@@ -28,11 +28,11 @@ def cached_until_add(compute: Callable[[_Owner], _Value]) -> Callable[[_Owner], 
     @wraps(compute)
     def get(owner: _Owner) -> _Value:
         cache = vars(owner).setdefault("_cache", {})
-        row_count = owner._row_count
+        revision = owner._revision
         computed_from, value = cache.get(compute.__name__, (None, None))
-        if computed_from != row_count:
+        if computed_from != revision:
             value = compute(owner)
-            cache[compute.__name__] = (row_count, value)
+            cache[compute.__name__] = (revision, value)
         return cast("_Value", value)
 
     return get

@@ -100,7 +100,7 @@ def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:
             longest.format(next(iter(longest.by_seed.get(run["seed"], ())), None)),
             run["reason"],
         ]
-        for run in runs.rows("runs")
+        for run in runs._tables.select("runs", "seed", "verdict", "reason")
     ]
     limits = [Column(title, "number") for title in ("median", "from", "to")]
     tables = {

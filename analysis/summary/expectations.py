@@ -6,11 +6,10 @@ from collections.abc import Sequence
 
 from analysis.checks import CheckResult
 from analysis.findings import format_observation
-from analysis.measures.distribution import Distribution, Observed
+from analysis.measures.distribution import find_quantile
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.render import Column, Table
-from analysis.summary.rows import checks_in
 from analysis.summary.runs import Runs
 from sim.trace.expectation import split_percentile
 
@@ -57,12 +56,9 @@ def format_breaches(check: CheckResult, runs: Runs) -> str:
 
 def _format_median(check: CheckResult, runs: Runs) -> str:
     """Return the median of what a check observed in each run."""
-    values = Distribution(check.name, "")
-    for run in runs.rows("runs"):
-        for own in checks_in(run):
-            if own.subject == check.subject and own.observed is not None:
-                values.add(run["seed"], Observed(own.observed, own.is_lower_bound))
-    median = values.percentile("p50")
-    if median is None:
+    exact = runs._aggregate.exact_values.get(check.subject, ())
+    lower_bounds = runs._aggregate.lower_bounds.get(check.subject, ())
+    if not exact and not lower_bounds:
         return "-"
+    median = find_quantile(exact, lower_bounds, 0.5)
     return format_worst(check._replace(observed=median.value, is_lower_bound=median.censored))

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Hashable, Iterator, Sequence
+from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from operator import itemgetter
 from statistics import fmean
@@ -11,62 +11,25 @@ from analysis.checks import CheckResult
 from analysis.findings import bound_fields
 from analysis.grouping import group_by
 from analysis.measures import linearizability
+from analysis.measures.columns import Row
 from analysis.render import Finding
-from analysis.summary.rows import findings_in
 from analysis.summary.runs import Runs
 from sim.trace.expectation import VIOLATION_PREFIX
-
-SUBJECTS = ("name", "property", "fault", "notice", "bound", "pattern", "line")
-"""The fields that tell apart findings which share a code, but are each about something else."""
-_SUMMED = {"fenced-split-brain": "rejected", "uncaught-exception": "count", "program-exited": "count"}
-"""The fields that are totals over all runs. Any other field is that of the run with the finding's seed."""
-
 
 # The findings of single runs, counted -----------------------------------------------------------------
 
 
-def subject_of(finding: Finding) -> tuple[Hashable, ...]:
-    """Return what a finding is about. The findings of several runs on one subject are counted as one."""
-    if "property" in finding.fields:  # whether or not an assumption was broken
-        return (finding.metric,)
-    traceback = finding.detail if "exception" in finding.fields else ""
-    return finding.code, traceback, *(finding.fields.get(name) for name in (*SUBJECTS, "expected", "reason"))
-
-
 def of_single_runs(runs: Runs) -> list[Finding]:
     """Return the findings that any run has, each with the number of such runs and the seed of the worst."""
-    by_subject: dict[tuple[Hashable, ...], list[Finding]] = {}
-    # A bug in leadersim is more urgent than an exception in the user's code.
-    for run in sorted(runs.rows("runs"), key=lambda run: run["verdict"] != "crashed"):
-        for finding in findings_in(run):
-            by_subject.setdefault(subject_of(finding), []).append(finding)
-    found = [_count_over_runs(alike, runs) for alike in by_subject.values()]
+    found = [_among(runs, counted.runs, counted.finding) for counted in runs._aggregate.findings.values()]
     return [finding for finding in found if not _is_redundant(finding, found, runs)]
 
 
-def _count_over_runs(alike: Sequence[Finding], runs: Runs) -> Finding:
-    """Return the worst of the findings on one subject, with the figures that cover all of them."""
-    worst = max(alike, key=_size)
-    fields = dict(worst.fields)
-    if name := _SUMMED.get(worst.code):
-        fields[name] = sum(finding.fields[name] for finding in alike)
-    for name in fields.keys() & {"delay", "advance"}:
-        fields[name] = max(finding.fields[name] for finding in alike)
-    return _among(runs, {finding.seed for finding in alike}, replace(worst, fields=fields))
-
-
-def _size(finding: Finding) -> float:
-    """Return how bad a finding is, compared with those of other runs on its subject."""
-    if "assumption" in finding.fields:
-        return not finding.fields["assumption"]
-    return finding.fields.get("duration") or finding.fields.get("count") or 0
-
-
-def _among(runs: Runs, seeds: Collection[object], finding: Finding) -> Finding:
+def _among(runs: Runs, affected: int, finding: Finding) -> Finding:
     """Return a finding with the number of runs that have it, unless there is only one run."""
     if runs.runs == 1:
         return finding
-    return replace(finding, fields={**finding.fields, "runs": len(seeds), "total": runs.runs})
+    return replace(finding, fields={**finding.fields, "runs": affected, "total": runs.runs})
 
 
 def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> bool:
@@ -89,7 +52,7 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
 def of_all_runs(runs: Runs) -> Iterator[Finding]:
     """Yield the findings that depend on how many runs have something, and the notes on the figures."""
     if runs.values("period"):  # at least one run has finished
-        faults = group_by(runs.rows("faults"), itemgetter("fault")).values()
+        faults = group_by(runs._faults, itemgetter("fault")).values()
         random = [rows for rows in faults if any(row["random"] for row in rows)]
         yield from _find_late_first_leader(runs, 0 < len(random) == len(faults))
         yield from _on_the_workload(runs, bool(faults))
@@ -119,7 +82,7 @@ def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Findin
     late = slow if are_all_random else affected
     code = "first-leader-late" if len(late) > runs.runs // 20 else "first-leader-disturbed"
     worst = max(affected, key=affected.__getitem__)
-    yield _among(runs, affected, Finding(code, {"duration": affected[worst]}, worst))
+    yield _among(runs, len(affected), Finding(code, {"duration": affected[worst]}, worst))
 
 
 def _find_seeds_never_served(runs: Runs) -> set[int]:
@@ -134,9 +97,10 @@ def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     intervals = runs.values("operations.interval").values()
     if intervals and has_faults and fmean(intervals) >= 2 * runs.setting("client_deadline"):
         yield Finding("rare-requests", {"interval": fmean(intervals)})
-    has_failover = any(row["new_leader"] and not row["planned"] for row in runs.rows("leader_changes"))
-    if has_failover and runs.setting("is_asynchronous"):
-        yield Finding("asynchronous-replication")
+    if runs.setting("is_asynchronous"):
+        changes = runs._tables.select("leader_changes", "new_leader", "planned")
+        if any(row["new_leader"] and not row["planned"] for row in changes):
+            yield Finding("asynchronous-replication")
 
 
 def suggest_longer_deadlines(recovery: CheckResult, runs: Runs, notices: Sequence[Finding]) -> CheckResult:
@@ -146,7 +110,7 @@ def suggest_longer_deadlines(recovery: CheckResult, runs: Runs, notices: Sequenc
     """
     if recovery.outcome == "ok":
         return recovery
-    codes = {finding.code for run in runs.rows("runs") for finding in findings_in(run)}
+    codes = {counted.finding.code for counted in runs._aggregate.findings.values()}
     for notice in notices:
         if notice.code == "impatient-clients" and "requests-failing" in codes:
             return recovery._replace(fix=notice.fields["fix"])
@@ -157,9 +121,14 @@ def on_assumptions(runs: Runs, protocol: str, seems_safe: bool) -> Iterator[Find
     """Yield the limits of the protocol that the runs exceeded, where no harm has drawn attention to that."""
     if runs.setting("fencing") == "fenced":
         return
-    exceeded = (row for row in runs.rows("assumptions") if row["exceeded_by"])
-    for group in group_by(exceeded, itemgetter("bound", "assumed", "property")).values():
-        worst = max(group, key=itemgetter("measured"))
+    if not runs._tables.has_values("assumptions", "exceeded_by"):
+        return
+    worst_by_limit: dict[tuple[str, float, str], Row] = {}
+    for row in runs._tables.select("assumptions"):
+        if row["exceeded_by"]:
+            limit = row["bound"], row["assumed"], row["property"]
+            worst_by_limit[limit] = max(worst_by_limit.get(limit, row), row, key=itemgetter("measured"))
+    for worst in worst_by_limit.values():
         if worst["property"] == linearizability.PROPERTY:
             yield Finding("reads-not-guaranteed", bound_fields(protocol, worst), worst["seed"])
         elif seems_safe:

@@ -2,24 +2,37 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
-from itertools import product
+from itertools import compress, product
 from typing import Any, Self
 
 from analysis.confidence import Estimate, mean
 from analysis.findings import ANOMALY_CODES
 from analysis.grouping import group_by
-from analysis.measures.columns import AT_LEAST, Row, Rows, by_line, cause_of, times_of
+from analysis.measures.columns import (
+    AT_LEAST,
+    TIMING_COLUMNS,
+    Line,
+    Row,
+    Rows,
+    add_times,
+    cause_of,
+    line_of,
+    times_of,
+)
 from analysis.measures.distribution import Distribution, Observed, largest
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.render.catalogue import catalogue
+from analysis.summary.aggregate import Aggregate, merge_aggregates
 from analysis.summary.caching import cached_until_add
+from analysis.summary.chunks import Chunk, ChunkedTables
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
+_CACHED_VALUES_MAX = 4
+"""The number of metrics whose `values` are kept. Each takes 100 bytes per run, and a screen reads dozens."""
 _REPAIRS = ("heal", "restart")
 _OUTAGES: dict[int | str, str] = {"none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
 
@@ -36,11 +49,22 @@ def line_title(cause: str, blocked: bool, from_last_contact: bool) -> str:
     return f"{cause}, blocked" if blocked else cause
 
 
+def _title_lines(
+    cause: int | str, name: str, times: Mapping[Line, Sequence[Distribution]]
+) -> Iterator[Distribution]:
+    """Yield the times of the leader changes with one cause, each with the title of its line."""
+    fault = cause if isinstance(cause, int) else None
+    for blocked, indirect in product((False, True), (False, True)):
+        title = line_title(name, blocked, indirect and fault is not None)
+        for line in times.get((cause, blocked, indirect), ()):
+            yield replace(line, fault=fault, cause=title, blocked=blocked, from_last_contact=indirect)
+
+
 class Runs:
     """The rows of any number of runs. `Summary` adds what follows from them."""
 
     def __init__(self) -> None:
-        self._rows: defaultdict[str, list[Row]] = defaultdict(list)
+        self._tables = ChunkedTables()
 
     def add(self, rows: Rows) -> Self:
         """Add more runs.
@@ -51,33 +75,58 @@ class Runs:
         Returns:
             This summary.
         """
-        for table, added in rows.items():
-            self._rows[table] += added
+        self._tables.add(Chunk({table: list(added) for table, added in rows.items()}))
         return self
 
     @property
-    def _row_count(self) -> int:
-        return sum(map(len, self._rows.values()))
+    def _revision(self) -> int:
+        return self._tables.revision
 
     @property
     @cached_until_add
     def _values(self) -> dict[str, dict[int, Any]]:
-        """The results of `values` so far, by metric."""
+        """The latest results of `values`, by metric."""
         return {}
+
+    @property
+    @cached_until_add
+    def _rows(self) -> dict[str, list[Row]]:
+        """The results of `rows` so far, by table."""
+        return {}
+
+    @property
+    @cached_until_add
+    def _aggregate(self) -> Aggregate:
+        return merge_aggregates([chunk.aggregate for chunk in self._tables.chunks])
+
+    @property
+    @cached_until_add
+    def _seeds(self) -> list[int]:
+        return list(self._tables.column("runs", "seed"))
+
+    @property
+    @cached_until_add
+    def _has_finished(self) -> list[bool]:
+        """For each run, whether it ended without an exception."""
+        return [not error for error in self._tables.column("runs", "error")]
 
     @property
     def runs(self) -> int:
         """The number of runs."""
-        return len(self._rows["runs"])
+        return self._tables.count("runs")
 
     def rows(self, table: str) -> Sequence[Row]:
         """Return the rows that the summary is computed from, as dicts with a `seed`.
+
+        Dicts take several kB for each run. For a large sweep, use `Sweep.table` or `values` instead.
 
         Args:
             table: "runs", "leader_changes", "outages", "faults", "violations", "exceptions" or
                 "assumptions".
         """
-        return self._rows.get(table, ())
+        if table not in self._rows:
+            self._rows[table] = list(self._tables.select(table))
+        return self._rows[table]
 
     def values(self, metric: str) -> dict[int, Any]:
         """Return a dict that maps each run's seed to its value of a metric, if the run measured that metric.
@@ -88,12 +137,22 @@ class Runs:
         Args:
             metric: The name of a metric, or of another column of the table of runs.
         """
-        if metric not in self._values:
-            finished = (run for run in self._rows["runs"] if not run["error"])
-            self._values[metric] = {
-                run["seed"]: run[metric] for run in finished if run.get(metric) is not None
-            }
-        return self._values[metric]
+        cache = self._values
+        if metric in cache:
+            return cache[metric]
+        values = {seed: value for seed, value in self._read(metric) if value is not None}
+        cache[metric] = values
+        filled = [name for name in cache if cache[name]]
+        if len(filled) > _CACHED_VALUES_MAX:
+            del cache[filled[0]]  # the oldest
+        return values
+
+    def _read(self, column: str) -> Iterator[tuple[int, Any]]:
+        """Return the seed of each run that ended without an exception, with its value in a column."""
+        if not self._tables.has_values("runs", column):  # most metrics apply only to some workloads
+            return iter(())
+        values = self._tables.column("runs", column)
+        return compress(zip(self._seeds, values, strict=True), self._has_finished)
 
     def lower_bounds(self, metric: str) -> dict[int, float]:
         """Return the durations of a metric that were still in progress when their runs ended.
@@ -111,7 +170,7 @@ class Runs:
         Args:
             metric: The name of a metric, or of another column of the table of runs.
         """
-        return {seed: value for seed, value in self.values(metric).items() if value}
+        return {seed: value for seed, value in self._read(metric) if value}
 
     def setting(self, column: str) -> Any:
         """Return the value of a column that is the same in all runs, or None if no run has it.
@@ -119,7 +178,7 @@ class Runs:
         Args:
             column: A column of the table of runs, such as "fencing".
         """
-        return next(iter(self.values(column).values()), None)
+        return next((value for _, value in self._read(column) if value is not None), None)
 
     @property
     def checks_writes(self) -> bool:
@@ -240,39 +299,55 @@ class Runs:
         """
         causes: dict[int | str, str] = {index: row["name"] for index, row in self._faults_that_hit}
         causes |= {"none": "without a fault", "unknown": "no single known cause"}
-        lines = by_line(self._rows["leader_changes"])
-        return [row for cause, name in causes.items() for row in self._lines(cause, name, lines) if row.runs]
+        times = self._collect_times()
+        outages = self._collect_outages(causes)
+        lines: list[Distribution] = []
+        for cause, name in causes.items():
+            lines += _title_lines(cause, name, times)
+            lines.append(outages[cause])
+        return [line for line in lines if line.runs]
 
-    def _lines(
-        self, cause: int | str, name: str, lines: Mapping[tuple[int | str, bool, bool], Sequence[Row]]
-    ) -> Iterator[Distribution]:
-        """Yield the times of the leader changes with one cause, and the durations of its other outages."""
-        fault = cause if isinstance(cause, int) else None
-        for blocked, indirect, metric in product((False, True), (False, True), TIMES):
-            if changes := lines.get((cause, blocked, indirect)):
-                title = line_title(name, blocked, indirect and fault is not None)
-                times = times_of(changes, metric)
-                yield replace(times, fault=fault, cause=title, blocked=blocked, from_last_contact=indirect)
-        outages = Distribution(
-            "outages that no failover explains",
-            "seconds",
-            fault=fault,
-            cause=name,
-            name=_OUTAGES.get(cause, "outage"),
-        )
-        for row in self._outages_by_cause.get(cause, ()):
-            if not row["leader_change"]:
-                outages.add(row["seed"], Observed(row["length"], not row["recovered"]))
-        yield outages
+    def _collect_times(self) -> dict[Line, list[Distribution]]:
+        """Return the distribution of each of `TIMES` for each line of leader changes."""
+        times: dict[Line, list[Distribution]] = {}
+        for chunk in self._tables.chunks:  # the rows of all chunks together might not fit in memory
+            by_line = group_by(chunk.select("leader_changes", *TIMING_COLUMNS), line_of)
+            for line, changes in by_line.items():
+                if line not in times:
+                    times[line] = [times_of([], metric) for metric in TIMES]
+                for distribution in times[line]:
+                    add_times(distribution, changes)
+        return times
+
+    def _collect_outages(self, causes: Mapping[int | str, str]) -> dict[int | str, Distribution]:
+        """Return the durations of the outages without a leader change, for each of these named causes."""
+        outages = {}
+        for cause, name in causes.items():
+            outages[cause] = Distribution(
+                "outages that no failover explains",
+                "seconds",
+                fault=cause if isinstance(cause, int) else None,
+                cause=name,
+                name=_OUTAGES.get(cause, "outage"),
+            )
+        columns = "seed", "fault", "cause", "leader_change", "length", "recovered"
+        for row in self._tables.select("outages", *columns):
+            if not row["leader_change"] and cause_of(row) in outages:
+                outages[cause_of(row)].add(row["seed"], Observed(row["length"], not row["recovered"]))
+        return outages
 
     @property
     @cached_until_add
-    def _outages_by_cause(self) -> dict[int | str, list[Row]]:
-        return group_by(self._rows["outages"], cause_of)
+    def _faults(self) -> list[Row]:
+        """The distinct rows of `faults`, without their seeds and times. Most runs have the same ones."""
+        names = "fault", "name", "action", "category", "random", "hits"
+        columns = [self._tables.column("faults", name) for name in names]
+        distinct = dict.fromkeys(zip(*columns, strict=True))
+        return [dict(zip(names, values, strict=True)) for values in distinct]
 
     @property
     def _faults_that_hit(self) -> list[tuple[int, Row]]:
-        return sorted({row["fault"]: row for row in self._rows["faults"] if row["hits"]}.items())
+        return sorted({row["fault"]: row for row in self._faults if row["hits"]}.items())
 
     @property
     def faults_without_election(self) -> list[str]:

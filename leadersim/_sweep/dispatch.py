@@ -12,6 +12,7 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, CancelledError, 
 from dataclasses import replace
 from heapq import heappop, heappush
 
+from analysis.summary.chunks import Chunk
 from analysis.sweep_files import Span
 from leadersim._sweep.pools import PATIENCE_S, Pool
 from leadersim._sweep.store import crashed
@@ -161,7 +162,7 @@ class Dispatch:
     def _accept(self, span: Span, done: ChunkResult) -> Finished:
         self._breaks = 0
         self._chunker.learn(done.seconds_per_run)
-        stop = span.start + done.ran
+        stop = span.start + done.chunk.runs
         if stop < span.stop:
             heappush(self._waiting, replace(span, start=stop))
         return replace(span, stop=stop), done
@@ -201,4 +202,4 @@ class Dispatch:
         else:
             (seed,) = self._work(span).seeds
             rows = crashed(seed, f"the worker process died in this run: {one_line(error)}")
-            yield span, ChunkResult(rows, 1, TARGET_S)
+            yield span, ChunkResult(Chunk(rows), TARGET_S)

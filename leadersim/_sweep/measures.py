@@ -7,9 +7,8 @@ from collections.abc import Callable, Collection, Mapping
 from hashlib import blake2b
 from numbers import Real
 
-from analysis.measures.columns import Row, column_name
+from analysis.measures.columns import Row, column_name, stored_columns
 from analysis.result import Result
-from analysis.sweep_files import columns
 from leadersim._sweep import definitions
 from leadersim._sweep.user_code import is_user_module
 from sim.errors import UserError, one_line
@@ -54,7 +53,7 @@ class Measures:
 
     def check_names(self, leading: Collection[str]) -> None:
         """Raise UserError if a name is taken by a column of `Sweep.runs`, which begins with `leading`."""
-        taken = {*leading, *map(column_name, columns("runs"))}
+        taken = {*leading, *map(column_name, stored_columns("runs"))}
         for name in self.functions:
             if name in taken:
                 raise UserError(

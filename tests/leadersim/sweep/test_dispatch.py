@@ -13,6 +13,7 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from analysis.summary.chunks import Chunk
 from analysis.sweep_files import Span
 from leadersim._sweep.dispatch import Chunker, Dispatch, Finished
 from leadersim._sweep.pools import Pool
@@ -74,7 +75,7 @@ class ScriptedPool(Pool):
             ran = seeds[: self.most]
             self.done += ran
             rows = {"runs": [{"seed": seed, "verdict": "pass"} for seed in ran]}
-            future.set_result(ChunkResult(rows, len(ran), 0.2))
+            future.set_result(ChunkResult(Chunk(rows), 0.2))
 
 
 def dispatch(pool: ScriptedPool, gaps: Sequence[Span], kept: list[Span] | None = None) -> list[Finished]:
@@ -86,12 +87,12 @@ def dispatch(pool: ScriptedPool, gaps: Sequence[Span], kept: list[Span] | None =
 
 def seeds_of(found: Sequence[Finished]) -> list[tuple[int, int]]:
     """Return configuration and seed of every row, in the order in which they came."""
-    return [(span.configuration, row["seed"]) for span, done in found for row in done.rows["runs"]]
+    return [(span.configuration, row["seed"]) for span, done in found for row in done.chunk.select("runs")]
 
 
 def crashed(found: Sequence[Finished]) -> list[int]:
     """Return the seeds that are reported as crashed."""
-    rows = [row for _, done in found for row in done.rows["runs"]]
+    rows = [row for _, done in found for row in done.chunk.select("runs")]
     return [row["seed"] for row in rows if row["verdict"] == CRASHED]
 
 

@@ -5,11 +5,11 @@ from __future__ import annotations
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
+from unittest.mock import Mock
 
 import pytest
 
 import leadersim
-from analysis.summary.summary import Summary
 from leadersim._sweep import api, planning
 from leadersim.errors import SweepLost, UserError
 
@@ -40,14 +40,12 @@ def test_the_finished_runs_are_kept_and_do_not_pass(
 
 
 def test_an_interrupt_never_leaves_half_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    def add_only_runs(summary: Summary, rows: Any) -> None:
-        monkeypatch.undo()
-        summary.add({"runs": rows["runs"]})
-        raise KeyboardInterrupt
-
-    monkeypatch.setattr(Summary, "add", add_only_runs)
+    monkeypatch.setattr(planning, "PACKED_RUNS_MIN", 0)
+    monkeypatch.setattr(planning, "PROBE_S", 0)
+    monkeypatch.setattr("analysis.summary.chunks.RUNS_MIN", 2)
+    monkeypatch.setattr("analysis.summary.chunks.join_chunks", Mock(side_effect=KeyboardInterrupt))
     with pytest.raises(KeyboardInterrupt) as raised:
-        leadersim.sweep("leader-crash-stop", **ARGUMENTS)
+        leadersim.sweep("leader-crash-stop", **(ARGUMENTS | {"seeds": 2}))
     partial = vars(raised.value)["sweep"]
 
-    assert (len(partial.runs), len(partial.leader_changes)) == (1, 1)
+    assert (len(partial.runs), len(partial.leader_changes)) == (2, 2)

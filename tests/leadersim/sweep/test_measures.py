@@ -17,6 +17,7 @@ import pytest
 
 import leadersim
 from analysis import sweep_files
+from analysis.summary.chunks import Chunk
 from leadersim._sweep import planning
 from leadersim._sweep.placement import Placement
 from leadersim.errors import TraceError, UserError
@@ -175,7 +176,8 @@ def test_a_sweep_is_resumed_only_with_the_same_functions(tmp_path: Path) -> None
 def test_a_saved_measure_cannot_replace_a_metric(tmp_path: Path) -> None:
     sweep(None, seeds=1).save(tmp_path)
     row = {"seed": 0, "name": "downtime", "value": 0.0}
-    sweep_files.write(tmp_path, "measures", sweep_files.Span(0, 0, 1), {}, [row])
+    encoded = sweep_files.encode("measures", {}, Chunk({"measures": [row]}))
+    sweep_files.write(tmp_path, "measures", sweep_files.Span(0, 0, 1), encoded)
 
     with pytest.raises(TraceError, match="damaged"):
         leadersim.read(tmp_path).runs  # type: ignore[union-attr]  # noqa: B018
