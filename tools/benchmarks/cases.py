@@ -33,10 +33,11 @@ import psutil
 import simpy
 
 import leadersim
+from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits
 from leadersim._play.playground import shipped
 from leadersim._play.server import PlayServer
 from leadersim._run.loading import from_dict
-from leadersim._sweep import plan, run_sweep
+from leadersim._sweep.planning import PACKED_RUNS_MIN
 from sim.cluster.topology import Topology
 from sim.engine import run_limits
 from sim.engine.kernel import Kernel
@@ -45,6 +46,7 @@ from tests.e2e.conftest import CHROMIUM, FLAGS
 from tests.support.scenarios import LONG_LEADER_CRASH
 from tools.benchmarks import large_sweep
 from tools.benchmarks.floor import record, replay
+from tools.benchmarks.many_workers import ModelledPool
 
 
 @dataclass(frozen=True, slots=True)
@@ -230,7 +232,7 @@ def trials(rounds: int) -> Iterator[Measurement]:
 
 
 def calls(rounds: int) -> Iterator[Measurement]:
-    """Function calls from a loaded scenario to its verdict. Unlike times, they do not depend on the load."""
+    """Function calls of a simulation and of its verdict. Unlike times, they do not depend on the load."""
     kubernetes = scenario(
         "120s",
         protocol="kubernetes",
@@ -238,22 +240,30 @@ def calls(rounds: int) -> Iterator[Measurement]:
         workload={"name": "external-store", "rate": "1/s"},
         faults=[{"at": "60s", "crash": "leader"}],
     )
-    yield Measurement("function calls, crash trial of Raft", _calls_per_run(crash_trial()), "<= 11000")
-    yield Measurement("function calls, two minutes of Kubernetes", _calls_per_run(kubernetes), "<= 54000")
+    simulation, verdict = _count_calls(crash_trial())
+    yield Measurement("calls to simulate a crash trial of Raft", simulation, "<= 9300")
+    yield Measurement("calls for its verdict (Raft)", verdict, "<= 3500")
+    simulation, verdict = _count_calls(kubernetes)
+    yield Measurement("calls to simulate two minutes of Kubernetes", simulation, "<= 54000")
+    yield Measurement("calls for its verdict (Kubernetes)", verdict, "<= 3500")
 
 
-def _calls_per_run(document: Mapping[str, Any]) -> float:
-    """Return the mean number of calls over ten seeds, including those of built-in functions."""
+def _count_calls(document: Mapping[str, Any]) -> tuple[float, float]:
+    """Return the mean calls of a simulation and of its verdict, including those of built-in functions."""
+    seeds = 10
     loaded = from_dict(document)
+    _ = leadersim.run(loaded, seed=seeds).verdict  # what is imported and cached once does not count
+    with cProfile.Profile() as simulations:
+        results = [leadersim.run(loaded, seed=seed) for seed in range(seeds)]
+    with cProfile.Profile() as verdicts:
+        for result in results:
+            _ = result.verdict
+    return _sum_calls(simulations) / seeds, _sum_calls(verdicts) / seeds
 
-    def verdicts(seeds: range) -> list[object]:
-        return [leadersim.run(loaded, seed=seed).verdict for seed in seeds]
 
-    verdicts(range(10, 11))  # what is imported and cached once does not count
-    with cProfile.Profile() as profile:
-        verdicts(range(10))
+def _sum_calls(profile: cProfile.Profile) -> int:
     # `pstats` would merge the generated methods of all dataclasses, and count only one of them.
-    return sum(entry.callcount for entry in profile.getstats()) / 10
+    return sum(entry.callcount for entry in profile.getstats())
 
 
 def services(rounds: int) -> Iterator[Measurement]:
@@ -508,21 +518,33 @@ def analysis(rounds: int) -> Iterator[Measurement]:
     yield Measurement("memory of this process so far, MB", peak_mb, "<= 2000")
 
 
-def sweep_memory(rounds: int) -> Iterator[Measurement]:
-    """Peak memory of the client in the second half of a sweep, which worker processes make, and the first."""
-    runs, rows = 10_000, 0
-    peaks: list[int] = []
+def collecting(rounds: int) -> Iterator[Measurement]:
+    """What each further run costs the process that calls `leadersim.sweep` and prints the result."""
+    if sys.platform != "linux":
+        print("collecting: left out, it reads the peak memory from Linux's /proc", file=sys.stderr)
+        return
+    yield from _measure_collecting("collecting", is_saved=False, cpu_limit="<= 1")
+    yield from _measure_collecting("collecting and saving", is_saved=True, cpu_limit="<= 2")
+
+
+def _measure_collecting(what: str, is_saved: bool, cpu_limit: str) -> Iterator[Measurement]:
+    """Compare a large sweep with a small one, so that fixed costs such as imports cancel out."""
+    further_runs = 20_000
+    small = _collect(PACKED_RUNS_MIN, is_saved)
+    large = _collect(PACKED_RUNS_MIN + further_runs, is_saved)
+    added = {name: large[name] - small[name] for name in large}
+    memory_kb = added["peak_bytes"] / further_runs / 1000
+    cpu_percent = 100 * added["own_s"] / added["workers_s"]
+    yield Measurement(f"{what}, peak kB for each run", memory_kb, "<= 3")
+    yield Measurement(f"{what}, % of the workers' CPU time", cpu_percent, cpu_limit)
+
+
+def _collect(runs: int, is_saved: bool) -> dict[str, float]:
+    command = [sys.executable, "-m", "tools.benchmarks.collecting", str(runs)]
     with tempfile.TemporaryDirectory() as folder:
-        planned = plan(crash_trial(), seeds=range(runs))
-        tracemalloc.start()
-        for batch in run_sweep(planned, planned.store(Path(folder) / "sweep", resume=False), 2):
-            rows += len(batch.rows["runs"])
-            if not peaks and rows >= runs // 2:
-                peaks.append(tracemalloc.get_traced_memory()[1])
-                tracemalloc.reset_peak()
-        peaks.append(tracemalloc.get_traced_memory()[1])
-        tracemalloc.stop()
-    yield Measurement("memory of the client, second half of a sweep / first", peaks[1] / peaks[0], "<= 1.1")
+        if is_saved:
+            command.append(folder)
+        return dict(json.loads(subprocess.check_output(command)))
 
 
 def sweep_on_dask(rounds: int) -> Iterator[Measurement]:
@@ -625,8 +647,15 @@ def fuzzing(rounds: int) -> Iterator[Measurement]:
         )
 
 
+def fuzzing_on_many_cores(rounds: int) -> Iterator[Measurement]:
+    """The speed-up of the default search of Raft, calculated from the CPU time of its test cases."""
+    pool = ModelledPool(64)
+    FuzzSearch(FuzzTarget("raft"), 0, FuzzStats()).run(SearchLimits(), pool)
+    yield Measurement("fuzz raft on one worker / on 64 modelled workers", pool.speed_up, ">= 12")
+
+
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
     kernel, writes, heartbeats, trials, calls, services, hosted, hosted_libraries, memory, command_line,
     check, memory_of_many_nodes, many_nodes, many_faults, many_requests,
-    fuzzing, drags, sweep, sweep_on_two_cores, sweep_memory, sweep_on_dask, analysis,
+    fuzzing, fuzzing_on_many_cores, drags, sweep, sweep_on_two_cores, collecting, sweep_on_dask, analysis,
 )  # fmt: skip
