@@ -2,6 +2,9 @@
 
 The pages are the same with every version of Python: annotations are shown as the source spells them, and
 defaults only if they are literals.
+
+Whatever these pages document is stable. tests/repository/test_stable_names.py lists it with the public
+functions of this module.
 """
 
 from __future__ import annotations
@@ -17,7 +20,7 @@ from itertools import groupby
 from pathlib import Path
 from textwrap import dedent, indent
 from types import ModuleType
-from typing import Any
+from typing import NamedTuple
 
 import griffe
 from pydantic import BaseModel
@@ -62,7 +65,7 @@ def _describe_module(module: ModuleType) -> Iterator[str]:
     described = []
     linked = []
     for name in module.__all__:
-        if link := _link_keys(getattr(module, name)):
+        if link := link_keys(getattr(module, name)):
             linked.append(f"| `{module.__name__}.{name}` | {link} |")
         else:
             described.append(name)
@@ -80,7 +83,7 @@ def _describe_module(module: ModuleType) -> Iterator[str]:
         yield from _describe_object(module, name)
 
 
-def _link_keys(value: object) -> str:
+def link_keys(value: object) -> str:
     """Return a link to the keys of a class that stands for a part of a scenario file, and otherwise ""."""
     if not inspect.isclass(value):
         return ""
@@ -110,7 +113,7 @@ def _describe_object(module: ModuleType, name: str) -> Iterator[str]:
     if inspect.ismodule(value):
         yield from _describe_docstring(value.__doc__)
     elif inspect.isfunction(value):
-        yield fence("python", _format_function(name, value))
+        yield fence("python", _format_function(name, value, inspect.signature(value)))
         yield from _describe_docstring(value.__doc__)
     elif inspect.isclass(value) and value.__module__ != "builtins":
         yield from _describe_class(name, value)
@@ -120,46 +123,66 @@ def _describe_object(module: ModuleType, name: str) -> Iterator[str]:
 
 def _read_variable_docstring(module: str, name: str) -> str:
     """Return the docstring of a constant or type alias. It exists only in the source that defines it."""
-    member = _read_module(module).members[name]
-    if isinstance(member, griffe.Alias):
-        origin, _, original_name = member.target_path.rpartition(".")
-        return _read_variable_docstring(origin, original_name)
-    assert member.docstring, f"{module}.{name} is public, and needs a docstring"
-    return member.docstring.value
+    variable = _read_definition(module, name)
+    docstring = variable.docstring if variable else None
+    assert docstring, f"{module}.{name} is public, and needs a docstring"
+    return docstring.value
 
 
 # Classes ---------------------------------------------------------------------------------------------
 
 
+class Member(NamedTuple):
+    """A method, property or attribute that has its own heading. Only a method has a signature."""
+
+    name: str
+    code: str
+    docstring: str
+    signature: inspect.Signature | None
+
+
 def _describe_class(name: str, cls: type) -> Iterator[str]:
     yield fence("python", _format_constructor(name, cls))
     yield from _describe_docstring(cls.__doc__)
-    shows_inherited = cls is leadersim.Scenario or issubclass(cls, HasVerdict)
-    owners = [base for base in cls.__mro__ if _read_class(base)] if shows_inherited else [cls]
-    shown = set()
-    for owner in owners:
-        for key, lines in _describe_members(owner):
-            if key not in shown:
-                shown.add(key)
-                yield from (f"\n### `{name}.{key}`\n", *lines)
+    for member in list_members(cls):
+        yield f"\n### `{name}.{member.name}`\n"
+        yield fence("python", member.code)
+        yield from _describe_docstring(member.docstring)
 
 
-def _format_constructor(name: str, cls: Any) -> str:
+def _format_constructor(name: str, cls: type) -> str:
+    signature = read_constructor(cls)
+    return _format_signature(f"class {name}", signature) if signature else f"class {name}"
+
+
+def read_constructor(cls: type[object]) -> inspect.Signature | None:
+    """Return the arguments that the reference shows for a class, or None if it shows no constructor."""
     if issubclass(cls, BaseModel | dict):
         # A model is annotated with what it stores, such as an int, and not with what it takes, such as "5s".
-        return f"class {name}(**keys)"
+        return inspect.Signature([inspect.Parameter("keys", inspect.Parameter.VAR_KEYWORD)])
     if not inspect.isfunction(cls.__init__) or cls.__init__.__module__ == "typing":
-        return f"class {name}"
-    signature = inspect.signature(cls.__init__).replace(return_annotation=inspect.Signature.empty)
-    return _format_signature(f"class {name}", signature, is_bound=True)
+        return None
+    return _read_signature(cls.__init__, is_bound=True).replace(return_annotation=inspect.Signature.empty)
 
 
-def _describe_members(cls: type) -> Iterator[tuple[str, list[str]]]:
-    """Yield the name and the text of each public member that a class defines and documents."""
-    source = _read_class(cls)
+def list_members(cls: type) -> list[Member]:
+    """Return the members that have a heading under a class, in the order of the page."""
+    shows_inherited = cls is leadersim.Scenario or issubclass(cls, HasVerdict)
+    owners = cls.__mro__ if shows_inherited else (cls,)
+    members: dict[str, Member] = {}
+    for owner in owners:
+        for member in _list_own_members(owner):
+            members.setdefault(member.name, member)
+    return list(members.values())
+
+
+def _list_own_members(cls: type) -> Iterator[Member]:
+    """Yield each public member that a class defines and documents."""
+    source = read_class(cls)
     for key, declared in source.members.items() if source else ():
         member = vars(cls).get(key)
         function = getattr(member, "__func__", member)
+        signature = None
         if key.startswith("_"):
             continue
         if isinstance(member, property | cached_property):
@@ -172,22 +195,30 @@ def _describe_members(cls: type) -> Iterator[tuple[str, list[str]]]:
             docstring = declared.docstring.value if declared.docstring else None
         elif inspect.isfunction(function):
             decorator = "" if function is member else f"@{type(member).__name__}\n"
-            is_bound = not isinstance(member, staticmethod)
-            code = decorator + _format_function(key, function, is_bound)
+            signature = _read_signature(function, is_bound=not isinstance(member, staticmethod))
+            code = decorator + _format_function(key, function, signature)
             docstring = inspect.getdoc(function)
         else:
             continue
         if docstring:
-            yield key, [fence("python", code), *_describe_docstring(docstring)]
+            yield Member(key, code, docstring, signature)
 
 
-def _read_class(cls: type) -> griffe.Class | None:
+def read_class(cls: type) -> griffe.Class | None:
     """Return the source of one of leadersim's classes. Only that has the docstrings of attributes."""
     if cls.__module__.partition(".")[0] not in ("leadersim", "analysis", "sim", "protocols"):
         return None
-    module = "sim.errors" if cls.__module__ == "leadersim.errors" else cls.__module__  # it renames them
-    found = _read_module(module).members.get(cls.__name__)
+    found = _read_definition(cls.__module__, cls.__name__)
     return found if isinstance(found, griffe.Class) else None
+
+
+def _read_definition(module: str, name: str) -> griffe.Object | None:
+    """Return the source that defines a name. If the module only imports the name, follow the import."""
+    member = _read_module(module).members.get(name)
+    if isinstance(member, griffe.Alias):
+        origin, _, original_name = member.target_path.rpartition(".")
+        return _read_definition(origin, original_name)
+    return member
 
 
 @cache
@@ -206,19 +237,26 @@ class _Source(str):
         return str(self)
 
 
-def _format_function(name: str, function: Callable[..., object], is_bound: bool = False) -> str:
+def _read_signature(method: Callable[..., object], is_bound: bool) -> inspect.Signature:
+    """Return the signature of a method as its caller sees it. That of a bound method lacks `self`."""
+    signature = inspect.signature(method)
+    parameters = list(signature.parameters.values())
+    return signature.replace(parameters=parameters[1:]) if is_bound else signature
+
+
+def _format_function(name: str, function: Callable[..., object], signature: inspect.Signature) -> str:
     keyword = "async def" if inspect.iscoroutinefunction(function) else "def"
-    return _format_signature(f"{keyword} {name}", inspect.signature(function), is_bound)
+    return _format_signature(f"{keyword} {name}", signature)
 
 
-def _format_signature(start: str, signature: inspect.Signature, is_bound: bool = False) -> str:
-    """Return a signature as Python writes it. That of a bound method lacks `self`."""
+def _format_signature(start: str, signature: inspect.Signature) -> str:
+    """Return a signature as Python writes it."""
     parameters = [
         each.replace(
             annotation=each.empty if each.annotation is each.empty else _Source(each.annotation),
             default=each.empty if each.default is each.empty else _Source(_format_default(each.default)),
         )
-        for each in list(signature.parameters.values())[is_bound:]
+        for each in signature.parameters.values()
         if not each.name.startswith("_")
     ]
     end = "" if signature.return_annotation is signature.empty else f" -> {signature.return_annotation}"
@@ -244,11 +282,24 @@ def _format_default(value: object) -> str:
 # Docstrings ------------------------------------------------------------------------------------------
 
 
-def _describe_docstring(text: str | None) -> Iterator[str]:
-    """Yield the sections of a Google-style docstring."""
+def list_attributes(owner: type | ModuleType) -> Iterator[str]:
+    """Yield the names that the docstring of a class or module lists under `Attributes:`."""
+    for section in _parse_docstring(owner.__doc__):
+        if isinstance(section, griffe.DocstringSectionAttributes):
+            for attribute in section.value:
+                yield attribute.name
+
+
+def _parse_docstring(text: str | None) -> list[griffe.DocstringSection]:
+    """Return the sections of a Google-style docstring."""
     # griffe would take what stands before a colon for the name of a result, but not under another title.
     text = re.sub(r"(?m)^(Returns|Yields):$", r"Result: \1", inspect.cleandoc(text or ""))
-    for section in griffe.parse_google(griffe.Docstring(text), warnings=False):
+    return griffe.parse_google(griffe.Docstring(text), warnings=False)
+
+
+def _describe_docstring(text: str | None) -> Iterator[str]:
+    """Yield the sections of a docstring as Markdown."""
+    for section in _parse_docstring(text):
         if isinstance(section, griffe.DocstringSectionText):
             yield from _describe_text(section.value)
         elif isinstance(section, griffe.DocstringSectionAdmonition):
