@@ -5,6 +5,7 @@ from __future__ import annotations
 import inspect
 from collections.abc import Iterator
 from pathlib import Path
+from types import ModuleType
 from typing import Any
 
 import click
@@ -17,6 +18,7 @@ from leadersim._cli.output.console import Exit
 from leadersim._run.loading import json_schema
 from sim.faults import FAULTS
 from tests.conftest import Golden
+from tools.documents import python_api
 
 
 def test_stable_names_have_not_changed(golden: Golden, monkeypatch: pytest.MonkeyPatch) -> None:
@@ -75,9 +77,66 @@ def list_metrics() -> Iterator[str]:
 
 
 def list_python_names() -> Iterator[str]:
-    for module in (leadersim, *(getattr(leadersim, name) for name in leadersim._SUBMODULES)):
+    """Yield everything that the Python reference documents."""
+    public = {}
+    for module in python_api.MODULES:
         for name in module.__all__:
-            yield f"python {module.__name__}.{name}"
-            if inspect.isfunction(value := getattr(module, name)):
-                for argument in inspect.signature(value).parameters:
-                    yield f"python {module.__name__}.{name}({argument})"
+            public[f"python {module.__name__}.{name}"] = getattr(module, name)
+
+    for path, value in public.items():
+        yield path
+        if python_api.link_keys(value):
+            continue  # its arguments are scenario keys, which are listed already
+        if inspect.isfunction(value):
+            yield from list_arguments(path, inspect.signature(value))
+        elif inspect.ismodule(value):
+            yield from list_attributes(path, value)
+        elif inspect.isclass(value):
+            public_bases = [base for base in value.__mro__[1:] if base in public.values()]
+            yield from list_class(path, value, public_bases)
+
+
+def list_class(path: str, cls: type, public_bases: list[type]) -> Iterator[str]:
+    """Yield the constructor arguments and the documented members of a class."""
+    # The reference describes inherited members under the public base class, so the inheritance is promised.
+    for base in public_bases:
+        yield f"{path} inherits {base.__name__}"
+    if constructor := python_api.read_constructor(cls):
+        yield from list_arguments(path, constructor)
+    yield from list_attributes(path, cls)
+    for member in python_api.list_members(cls):
+        if member.signature:
+            yield f"{path}.{member.name}()"
+            yield from list_arguments(f"{path}.{member.name}", member.signature)
+        else:
+            yield f"{path}.{member.name}"
+
+
+def list_arguments(path: str, signature: inspect.Signature) -> Iterator[str]:
+    """Yield the name of each argument, and also its position if a caller can leave out the name."""
+    for position, argument in enumerate(signature.parameters.values(), start=1):
+        if argument.name.startswith("_"):
+            continue
+        yield f"{path}({argument.name})"
+        is_positional = argument.kind not in (argument.KEYWORD_ONLY, argument.VAR_KEYWORD)
+        if is_positional:
+            yield f"{path}({argument.name}) position {position}"
+
+
+def list_attributes(path: str, owner: type | ModuleType) -> Iterator[str]:
+    """Yield the attributes that a docstring lists. A rename can miss the docstring, so check each one."""
+    for name in python_api.list_attributes(owner):
+        assert has_attribute(owner, name), f"{path}.{name} is documented, but does not exist"
+        yield f"{path}.{name}"
+
+
+def has_attribute(owner: type | ModuleType, name: str) -> bool:
+    """Return whether a module, or an instance of a class, has an attribute."""
+    if isinstance(owner, ModuleType):
+        return hasattr(owner, name)
+    # Only the source shows the attributes that `__init__` assigns.
+    for base in owner.__mro__:
+        source = python_api.read_class(base)
+        if source and name in source.members:
+            return True
+    return False
