@@ -45,7 +45,7 @@ def test_an_interrupt_never_leaves_half_a_run(monkeypatch: pytest.MonkeyPatch) -
     monkeypatch.setattr("analysis.summary.chunks.RUNS_MIN", 2)
     monkeypatch.setattr("analysis.summary.chunks.join_chunks", Mock(side_effect=KeyboardInterrupt))
     with pytest.raises(KeyboardInterrupt) as raised:
-        leadersim.sweep("leader-crash-stop", **(ARGUMENTS | {"seeds": 2}))
+        leadersim.sweep("leader-crash-stop", seeds=2, jobs=1)
     partial = vars(raised.value)["sweep"]
 
     assert (len(partial.runs), len(partial.leader_changes)) == (2, 2)
