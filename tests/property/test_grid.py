@@ -125,6 +125,14 @@ def measure_split_brain_s(box: BlackBox) -> float:
     return box.seconds(lambda period: len(period.leaders) > 1) if box.start.resources else 0
 
 
+def find_strike(box: BlackBox) -> tuple[int, str]:
+    """Return when the fault must take effect, and on whom. If the lock is free, it waits for a holder."""
+    if leaders := box.leaders_before(STRIKE_NS):
+        (leader,) = leaders
+        return STRIKE_NS, leader
+    return next((led.at_ns, led.node) for led in box.elections if led.at_ns >= STRIKE_NS)
+
+
 # Checks ------------------------------------------------------------------------------------------
 
 
@@ -133,9 +141,9 @@ def check_fault_struck(cell: Cell, result: Result, box: BlackBox) -> None:
     assert len(box.faults) == len(cell.write_scenario()["faults"])
     if cell.fault == "none":
         return
-    (leader,) = box.leaders_before(STRIKE_NS)
+    strike_ns, leader = find_strike(box)
     sent = [message for message in box.messages if message.source == leader]
-    halts = [type(halt) for halt in box.halts if (halt.node, halt.at_ns) == (leader, STRIKE_NS)]
+    halts = [type(halt) for halt in box.halts if (halt.node, halt.at_ns) == (leader, strike_ns)]
     clocks = [record for record in box.records if isinstance(record, ClockChanged)]
     is_cut_off = any(message.outcome == "cut" for message in sent)
     has_struck = {
@@ -149,7 +157,7 @@ def check_fault_struck(cell: Cell, result: Result, box: BlackBox) -> None:
     }
 
     assert has_struck[cell.fault]
-    assert any(led.node != leader and 0 < led.at_ns - STRIKE_NS < 9 * SECOND for led in box.elections)
+    assert any(led.node != leader and 0 < led.at_ns - strike_ns < 9 * SECOND for led in box.elections)
 
 
 def check_service_before_the_fault(cell: Cell, result: Result, box: BlackBox) -> None:
@@ -178,11 +186,12 @@ def check_election(cell: Cell, result: Result, box: BlackBox) -> None:
     if cell.fault == "none":
         assert result.leader_changes.empty
         return
-    elected_s = next(led.at_ns for led in box.elections if led.at_ns > STRIKE_NS) / 1e9
+    strike_ns, _ = find_strike(box)
+    elected_s = next(led.at_ns for led in box.elections if led.at_ns > strike_ns) / 1e9
     change = result.leader_changes.iloc[0]
 
-    assert change["onset"] == pytest.approx(STRIKE_NS / 1e9, abs=ROUNDING_S)
-    assert change["election_time"] == pytest.approx(elected_s - STRIKE_NS / 1e9, abs=ROUNDING_S)
+    assert change["onset"] == pytest.approx(strike_ns / 1e9, abs=ROUNDING_S)
+    assert change["election_time"] == pytest.approx(elected_s - strike_ns / 1e9, abs=ROUNDING_S)
 
 
 def check_stale_reads(cell: Cell, result: Result, box: BlackBox) -> None:
@@ -210,6 +219,8 @@ def check_verdict(cell: Cell, result: Result, box: BlackBox) -> None:
     if cell.fault == "pause" and box.start.resources and not is_harmed:
         # A leader that checks only a flag is split brain on waking. One that checks its clock was just lucky.
         status = "inconclusive" if cell.protocol == "lock-server" else "fail"
+    if cell.fault == "partition" and box.start.resources and not is_harmed:
+        status = "inconclusive"  # the isolated leader was lucky to have no write on its way to the store
 
     assert result.summary.status == status
 

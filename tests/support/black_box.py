@@ -398,4 +398,5 @@ def count_excess(admissions_ns: list[int], window_ns: int, limit: int) -> int:
             max(0, bisect_right(times_ns, end_ns) - first - limit) + count_after(end_ns) for end_ns in ends_ns
         )
 
-    return count_after(-window_ns)
+    # Begin early enough for the windows to have any alignment. A warm-up admits requests before time 0.
+    return count_after(min(times_ns, default=0) - 2 * window_ns)

@@ -75,9 +75,8 @@ def test_the_picture_the_table_and_the_events_have_the_same_downtimes(number: in
     effects = [effect for event in events(run.metrics.facts) for effect in event.effects]
 
     assert [downtime.removeprefix("at least ") for downtime, _ in bands] == expected
-    assert sorted(effect for effect in effects if effect.startswith("downtime")) == sorted(
-        f"downtime {downtime}" for downtime, _ in bands
-    )
+    downtimes = [effect.partition(", ")[0] for effect in effects if effect.startswith("downtime")]
+    assert sorted(downtimes) == sorted(f"downtime {downtime}" for downtime, _ in bands)
     assert bool(outage_rows(page)) == bool(bands)
     for _, shown, cause in outage_rows(page):
         assert any(shown == downtime and cause.endswith(remarks) for downtime, remarks in bands)
