@@ -414,14 +414,14 @@ def merge_checks(of_runs: Sequence[CheckResult]) -> CheckResult:
         counting = [check for check in of_runs if check.outcome == "ok" or not check.one_seed_suffices]
 
     worst = min(counting, key=_rank)
-    runs_by_seed = {}  # a run may have two checks on one subject, and a condensed check has many runs
+    runs = 0
     fixes = []
     for check in counting:
         if check.outcome == worst.outcome:
-            runs_by_seed[check.seed] = check.runs
+            runs += check.runs
             fixes.append(check.fix)
     is_unsafe = any(check.is_unsafe for check in of_runs)
-    return worst._replace(runs=sum(runs_by_seed.values()), is_unsafe=is_unsafe, fix=combine_fixes(fixes))
+    return worst._replace(runs=runs, is_unsafe=is_unsafe, fix=combine_fixes(fixes))
 
 
 def condense_checks(of_runs: list[CheckResult]) -> list[CheckResult]:

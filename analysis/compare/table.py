@@ -213,7 +213,7 @@ def _format_runs_with_election(summary: Summary) -> str:
 def _describe_availability(summaries: Sequence[Summary], with_intervals: bool) -> Quantity:
     """Return the mean availability. Too few runs give no confidence interval, so it then has their range."""
     title = fill(f"mean {availability_title(summaries)}", width=16)
-    counts = [len(summary.values("availability")) for summary in summaries]
+    counts = [len(summary._read_values("availability")) for summary in summaries]
     if not with_intervals or max(counts) < 2:
         return Quantity(title, partial(_format_availability_cell, None))
     if min(counts) < FEWEST_FOR_A_MEAN:
@@ -275,7 +275,7 @@ def _choose_means_and_medians(summaries: Sequence[Summary]) -> Iterator[Quantity
     if len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1:
         yield Quantity("leader changes per run", _format_leader_changes)
     for metric in list_labelled():
-        if any(summary.values(metric) for summary in summaries):
+        if any(summary._read_values(metric) for summary in summaries):
             yield Quantity(f"mean {METRICS[metric].label}", partial(format_mean, metric))
 
 
@@ -291,7 +291,7 @@ def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
 
 def _format_anomalies(metric: str, summary: Summary) -> str:
     runs = format_runs_with(metric, summary)
-    most = max(summary.values(metric).values(), default=0)
+    most = max(summary._read_values(metric).values(), default=0)
     return f"{runs} ({most:,})" if most else runs
 
 
@@ -300,7 +300,7 @@ def _format_median(metric: str, summary: Summary) -> str:
 
 
 def _format_leader_changes(summary: Summary) -> str:
-    counts = summary.values("leader_changes").values()
+    counts = summary._read_values("leader_changes").values()
     if not counts:
         return "-"
     mean = fmean(counts)

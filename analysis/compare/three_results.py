@@ -79,7 +79,7 @@ def per_run(runs: Runs, metric: str) -> Spread | None:
 
     Its spread is the range, unless there are enough runs for a confidence interval.
     """
-    values = runs.values(metric).values()
+    values = runs._read_values(metric).values()
     is_censored = bool(runs.lower_bounds(metric))
     if not values:
         return None
@@ -92,7 +92,7 @@ def per_run(runs: Runs, metric: str) -> Spread | None:
 
 def measure_service_in_split_brain(runs: Runs) -> float:
     """Return the part of the mean availability that was spent in split brain, as a fraction of the time."""
-    return fmean(runs.values("served_in_split_brain").values() or [0])
+    return fmean(runs._read_values("served_in_split_brain").values() or [0])
 
 
 def _get_interval(estimate: Estimate | None) -> tuple[float, float] | None:
@@ -103,7 +103,7 @@ def _get_interval(estimate: Estimate | None) -> tuple[float, float] | None:
 
 def describe_spreads(summaries: Sequence[Runs]) -> str:
     """Return what the `interval` of the spreads of these configurations is."""
-    if all(len(runs.values("availability")) >= FEWEST_FOR_A_MEAN for runs in summaries):
+    if all(len(runs._read_values("availability")) >= FEWEST_FOR_A_MEAN for runs in summaries):
         return "95% confidence intervals"
     medians = [measure(runs) for runs in summaries for measure in (election_time, split_brain_time)]
     if not any(median and median.typical.value and median.interval for median in medians):
@@ -114,11 +114,11 @@ def describe_spreads(summaries: Sequence[Runs]) -> str:
 def format_election_time(runs: Runs) -> str:
     """Return the median election time, or why there is none."""
     median = runs.typical("election_time")
-    if median is not None or not runs.values("period"):
+    if median is not None or not runs._read_values("period"):
         return format_observed(median)
     if runs.times("handover_time"):
         return "handover"
-    leaderless = list(runs.values("leaderships").values()).count(0)
+    leaderless = list(runs._read_values("leaderships").values()).count(0)
     return f"no leader in {leaderless:,}/{runs.runs:,}" if leaderless else "no failover"
 
 
@@ -143,7 +143,7 @@ def _find_median_split_brain(runs: Runs) -> Observed | None:
 
 def format_availability(runs: Runs) -> str:
     """Return the mean availability, or "-" if no run measured it."""
-    shares = runs.values("availability").values()
+    shares = runs._read_values("availability").values()
     return format_time_share(fmean(shares)) if shares else "-"
 
 

@@ -288,7 +288,7 @@ def combine_fixes(fixes: Iterable[Fix]) -> Fix:
 
 def measure_delay_s(facts: Facts) -> float:
     """Return the wait for the first leader if a fault or the network has prolonged it, and otherwise 0."""
-    return facts.availability.from_ns / SECOND if _was_delayed(facts) else 0
+    return facts.availability.from_ns / SECOND if _was_delayed(facts) else 0.0
 
 
 def _was_delayed(facts: Facts) -> bool:

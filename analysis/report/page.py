@@ -158,10 +158,10 @@ def _choose_trace_level(summary: Summary) -> str:
     page shows. That saves memory in a long run, but the page shows much of a short one anyway.
     """
     seed = summary.worst_seed
-    rate = summary.values("messages_per_second").get(seed)
+    rate = summary._read_values("messages_per_second").get(seed)
     if rate is None:
         return "digest"
-    traced_s = summary.values("warm_up_length")[seed] + summary.values("simulated_time")[seed]
+    traced_s = summary._read_values("warm_up_length")[seed] + summary._read_values("simulated_time")[seed]
     is_short = rate * traced_s <= 3 * ANIMATED_MESSAGES
     return "full" if is_short else "digest"
 

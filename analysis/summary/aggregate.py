@@ -30,7 +30,7 @@ class CountedFinding(NamedTuple):
 
     finding: Finding
     rank: tuple[bool, float]  # of the worst run alone, whereas some fields of `finding` are totals
-    runs: int = 1
+    runs: int
 
 
 class Aggregate:
@@ -56,15 +56,22 @@ def aggregate_runs(runs: Iterable[Row]) -> Aggregate:
     checks = defaultdict(list)
     findings = defaultdict(list)
     for run in runs:
+        # A run may have two checks or findings on one subject. Only the first adds to the number of runs.
+        counted: set[Hashable] = set()
         for check in checks_in(run):
-            checks[check.subject].append(check)
+            result = check.subject, check.outcome
+            checks[check.subject].append(check._replace(runs=0) if result in counted else check)
+            counted.add(result)
             if check.kind == "expect" and check.observed is not None:
                 values = aggregate.lower_bounds if check.is_lower_bound else aggregate.exact_values
                 values[check.subject].append(check.observed)
         # A bug in leadersim is more urgent than an exception in the user's code.
         is_our_bug = run["verdict"] == "crashed"
         for finding in findings_in(run):
-            findings[subject_of(finding)].append(CountedFinding(finding, (is_our_bug, _size(finding))))
+            subject = subject_of(finding)
+            rank = is_our_bug, _size(finding)
+            findings[subject].append(CountedFinding(finding, rank, runs=0 if subject in counted else 1))
+            counted.add(subject)
     aggregate.checks = {subject: condense_checks(alike) for subject, alike in checks.items()}
     aggregate.findings = {subject: _merge_findings(alike) for subject, alike in findings.items()}
     return aggregate
@@ -105,8 +112,8 @@ def _merge_findings(alike: Sequence[CountedFinding]) -> CountedFinding:
         fields[name] = sum(each.finding.fields[name] for each in alike)
     for name in fields.keys() & {"delay", "advance"}:
         fields[name] = max(each.finding.fields[name] for each in alike)
-    runs_by_seed = {each.finding.seed: each.runs for each in alike}  # a run with two of them counts once
-    return CountedFinding(replace(worst.finding, fields=fields), worst.rank, sum(runs_by_seed.values()))
+    runs = sum(each.runs for each in alike)
+    return CountedFinding(replace(worst.finding, fields=fields), worst.rank, runs)
 
 
 def _size(finding: Finding) -> float:

@@ -17,7 +17,7 @@ from analysis.summary.packed_rows import PackedRows, to_arrow
 if TYPE_CHECKING:
     import pyarrow as pa
 
-RUNS_MIN = 32
+JOINED_RUNS = 32
 """Packed chunks with fewer runs are joined, because a chunk takes about 30 kB however few runs it has."""
 
 
@@ -91,9 +91,12 @@ def join_chunks(chunks: Sequence[Chunk]) -> Chunk:
 
     tables = {}
     for name in dict.fromkeys(chain.from_iterable(chunk._tables for chunk in chunks)):
-        pieces = [chunk.to_arrow(name) for chunk in chunks if chunk.count(name)]
-        if pieces:
-            tables[name] = PackedRows(name, pa.concat_tables(pieces))
+        if any(chunk.is_packed for chunk in chunks):
+            contents = pa.concat_tables(chunk.to_arrow(name) for chunk in chunks)
+        else:  # single results have a chunk each, and are ten times faster to convert together
+            rows = chain.from_iterable(chunk.select(name) for chunk in chunks)
+            contents = to_arrow(name, list(rows))
+        tables[name] = PackedRows(name, contents)
     # Runs that were read from disk are aggregated only if somebody asks for their verdict.
     if any(chunk._aggregate is None for chunk in chunks):
         return Chunk(tables)
@@ -114,16 +117,16 @@ class ChunkedTables:
 
     def add(self, chunk: Chunk) -> None:
         """Add runs. Even if Ctrl-C interrupts this, either all their rows are added or none."""
-        self.revision += 1
+        self.revision += 1  # first, or an interrupt could leave a cached result without the new runs
         self.chunks.append(chunk)
 
         # Slow runs arrive in chunks of one or two.
         small: list[Chunk] = []
         for last in reversed(self.chunks):
-            if not last.is_packed or last.runs >= RUNS_MIN:
+            if not last.is_packed or last.runs >= JOINED_RUNS:
                 break
             small.insert(0, last)
-        if sum(each.runs for each in small) >= RUNS_MIN:
+        if sum(each.runs for each in small) >= JOINED_RUNS:
             self.chunks[-len(small) :] = [join_chunks(small)]
 
     def count(self, table: str) -> int:

@@ -57,7 +57,7 @@ def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> 
         yield f"{outcome} because the store checks fencing tokens."
 
     if with_rejections and is_one_run:
-        writes = sum(passed[0].values("rejected_writes").values())
+        writes = sum(passed[0]._read_values("rejected_writes").values())
         yield f"Fencing rejected {format_count(writes, 'write')}."
     elif with_split_brain:
         yield _describe_rejections(with_rejections & with_split_brain, with_rejections - with_split_brain)

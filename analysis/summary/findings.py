@@ -51,7 +51,7 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
 
 def of_all_runs(runs: Runs) -> Iterator[Finding]:
     """Yield the findings that depend on how many runs have something, and the notes on the figures."""
-    if runs.values("period"):  # at least one run has finished
+    if runs._read_values("period"):  # at least one run has finished
         faults = group_by(runs._faults, itemgetter("fault")).values()
         random = [rows for rows in faults if any(row["random"] for row in rows)]
         yield from _find_late_first_leader(runs, 0 < len(random) == len(faults))
@@ -60,13 +60,13 @@ def of_all_runs(runs: Runs) -> Iterator[Finding]:
 
 def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
     """Yield whether the first leader came too late for the faults."""
-    periods = runs.values("period")
+    periods = runs._read_values("period")
     early = runs.above_zero("early_faults")
     # After a warm-up the wait for a leader is downtime, and the run has a finding of its own.
     skipped = {*_find_seeds_never_served(runs), *runs.above_zero("warm_up_length")}
     slow = {}
     disturbed = {}
-    for seed, time in runs.values("startup_time").items():
+    for seed, time in runs._read_values("startup_time").items():
         if seed in skipped:
             continue
         if time > periods[seed] / 2 > 0:
@@ -86,15 +86,15 @@ def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Findin
 
 
 def _find_seeds_never_served(runs: Runs) -> set[int]:
-    outages = runs.values("outages")
-    startups = runs.values("startup_time")
-    unavailable = (seed for seed, share in runs.values("availability").items() if not share)
+    outages = runs._read_values("outages")
+    startups = runs._read_values("startup_time")
+    unavailable = (seed for seed, share in runs._read_values("availability").items() if not share)
     return {seed for seed in unavailable if not outages[seed] or seed not in startups}
 
 
 def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     """Yield what the workload could not measure, and the risk of losing its writes."""
-    intervals = runs.values("operations.interval").values()
+    intervals = runs._read_values("operations.interval").values()
     if intervals and has_faults and fmean(intervals) >= 2 * runs.setting("client_deadline"):
         yield Finding("rare-requests", {"interval": fmean(intervals)})
     if runs.setting("is_asynchronous"):

@@ -116,7 +116,7 @@ def checks_in(run: Row) -> list[CheckResult]:
     if run["error"]:
         return [EXCEPTION._replace(seed=seed)]
     try:
-        return [check._replace(seed=seed) for check in _parse_checks(run["checks"])]
+        return [check._replace(seed=seed, runs=1) for check in _parse_checks(run["checks"])]
     except (LookupError, TypeError, ValueError, RecursionError) as error:
         raise TraceError(f"the checks of the run with seed {seed} are damaged") from error
 

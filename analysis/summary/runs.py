@@ -31,8 +31,6 @@ from analysis.summary.chunks import Chunk, ChunkedTables
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
-_CACHED_VALUES_MAX = 4
-"""The number of metrics whose `values` are kept. Each takes 100 bytes per run, and a screen reads dozens."""
 _REPAIRS = ("heal", "restart")
 _OUTAGES: dict[int | str, str] = {"none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
 
@@ -85,7 +83,7 @@ class Runs:
     @property
     @cached_until_add
     def _values(self) -> dict[str, dict[int, Any]]:
-        """The latest results of `values`, by metric."""
+        """The results of `values` so far, by metric."""
         return {}
 
     @property
@@ -137,15 +135,13 @@ class Runs:
         Args:
             metric: The name of a metric, or of another column of the table of runs.
         """
-        cache = self._values
-        if metric in cache:
-            return cache[metric]
-        values = {seed: value for seed, value in self._read(metric) if value is not None}
-        cache[metric] = values
-        filled = [name for name in cache if cache[name]]
-        if len(filled) > _CACHED_VALUES_MAX:
-            del cache[filled[0]]  # the oldest
-        return values
+        if metric not in self._values:  # a caller may look up one seed at a time
+            self._values[metric] = self._read_values(metric)
+        return self._values[metric]
+
+    def _read_values(self, metric: str) -> dict[int, Any]:
+        """Return `values` without keeping them. A screen reads dozens, and each takes 100 bytes per run."""
+        return {seed: value for seed, value in self._read(metric) if value is not None}
 
     def _read(self, column: str) -> Iterator[tuple[int, Any]]:
         """Return the seed of each run that ended without an exception, with its value in a column."""
@@ -183,7 +179,7 @@ class Runs:
     @property
     def checks_writes(self) -> bool:
         """Whether the runs had a workload with which stale or lost writes could be measured."""
-        return bool(self.values("stale_writes") or self.values("lost_writes"))
+        return bool(self._read_values("stale_writes") or self._read_values("lost_writes"))
 
     def runs_with(self, metric: str) -> int | None:
         """Return the number of runs in which a metric is above zero, or None if no run measured it.
@@ -191,7 +187,7 @@ class Runs:
         Args:
             metric: The name of a metric, such as "split_brain_incidents".
         """
-        values = self.values(metric)
+        values = self._read_values(metric)
         return sum(map(bool, values.values())) if values else None
 
     def mean(self, metric: str) -> Estimate | None:
@@ -203,7 +199,7 @@ class Runs:
         Args:
             metric: The name of a metric.
         """
-        values = self.values(metric)
+        values = self._read_values(metric)
         return mean([*values.values()]) if values and not self.lower_bounds(metric) else None
 
     def distribution(self, metric: str, label: str = "", affected: bool = False) -> Distribution:
@@ -225,7 +221,7 @@ class Runs:
             if slowest is None:
                 return Distribution(label or metric, "seconds", metric=metric, name=metric)
             return replace(slowest, label=label or slowest.label)
-        by_seed = {seed: [Observed(v)] for seed, v in self.values(metric).items() if v or not affected}
+        by_seed = {seed: [Observed(v)] for seed, v in self._read_values(metric).items() if v or not affected}
         by_seed |= {seed: [Observed(v, True)] for seed, v in self.lower_bounds(metric).items()}
         return Distribution(label or metric, METRICS[metric].unit, by_seed, name=metric)
 

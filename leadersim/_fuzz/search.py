@@ -328,7 +328,7 @@ def _run_recovery_cases(target: FuzzTarget, scenarios: CaseGenerator, seed: int)
             yield _run(target, Trial(case, STEPS_MAX), is_long=True)
 
 
-@quiet_collector()  # that of `explore` ends too early, because its result still holds the world
+@quiet_collector()  # the simulated world becomes garbage only when the result of `explore` is dropped
 def _explore(target: FuzzTarget, cases: StepCases, number: int) -> CaseOutcome:
     ran = explore(cases.setup(number), number)
     work = round(STEP_WORK * ran.execution.events)

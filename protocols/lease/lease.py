@@ -357,6 +357,7 @@ class Promoted:
     """A server's durable replication role: primary of this timeline, or its standby.
 
     `synced` means that the primary waits for this standby on every commit, so it can be promoted safely.
+    Saving the role of a standby that is not synced also discards the row (see `DatabaseImage`).
     """
 
     timeline: int

@@ -17,7 +17,7 @@ def test_a_summary_puts_the_seed_into_the_text() -> None:
 
 
 def test_a_result_passes_the_text_to_its_summary() -> None:
-    result = replace(leadersim.examples.split_brain(), replay="./simulate")
+    result = replace(leadersim.run("leader-crash-stop"), replay="./simulate")
 
     assert result.replay == "./simulate"
     assert result.summary.replay(result.seed) == "./simulate"

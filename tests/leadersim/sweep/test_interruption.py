@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -10,6 +11,7 @@ from unittest.mock import Mock
 import pytest
 
 import leadersim
+from analysis.summary.summary import TO_DECIDE
 from leadersim._sweep import api, planning
 from leadersim.errors import SweepLost, UserError
 
@@ -39,10 +41,20 @@ def test_the_finished_runs_are_kept_and_do_not_pass(
     assert partial.runs["digest"].tolist() == complete.runs["digest"].tolist()[:2]
 
 
+def test_an_unfinished_sweep_does_not_suggest_other_options() -> None:
+    """The missing runs may decide the percentile, and `resume` would refuse another number of seeds."""
+    finished = leadersim.sweep("leader-crash-stop", seeds=2, overrides={"expect": {"downtime.p90": "< 9s"}})
+    unfinished = replace(finished, planned=1000)
+
+    assert TO_DECIDE in [step.label for step in finished._answer().steps]
+    assert TO_DECIDE not in [step.label for step in unfinished._answer().steps]
+
+
 def test_an_interrupt_never_leaves_half_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(planning, "PACKED_RUNS_MIN", 0)
+    monkeypatch.setattr(planning, "PACKED_SEEDS_MIN", 0)
     monkeypatch.setattr(planning, "PROBE_S", 0)
-    monkeypatch.setattr("analysis.summary.chunks.RUNS_MIN", 2)
+    monkeypatch.setattr("analysis.summary.chunks.JOINED_RUNS", 2)
     monkeypatch.setattr("analysis.summary.chunks.join_chunks", Mock(side_effect=KeyboardInterrupt))
     with pytest.raises(KeyboardInterrupt) as raised:
         leadersim.sweep("leader-crash-stop", seeds=2, jobs=1)

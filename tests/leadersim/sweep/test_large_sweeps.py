@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from pathlib import Path
 from typing import Any
 from unittest.mock import Mock
@@ -10,12 +11,14 @@ import pytest
 from pandas.testing import assert_frame_equal
 
 import leadersim
-from analysis.summary.chunks import RUNS_MIN, Chunk, ChunkedTables
+from analysis.checks import CheckResult
+from analysis.summary.aggregate import aggregate_runs, merge_aggregates
+from analysis.summary.chunks import JOINED_RUNS, Chunk, ChunkedTables
 from analysis.summary.summary import Summary
 from analysis.sweep import STORED, Sweep
 from leadersim._sweep.store import crashed
 
-SEEDS = RUNS_MIN + 5  # so that some chunks are joined, and others are left over
+SEEDS = JOINED_RUNS + 5  # so that some chunks are joined, and others are left over
 RAFT = {"protocol": {"name": "raft", "nodes": 3}, "duration": "2s"}
 CRASH = {"at": "1s", "crash": "leader"}
 SCENARIOS = {
@@ -85,12 +88,23 @@ def test_showing_a_sweep_neither_unpacks_all_rows_nor_parses_all_checks(
     assert sweep.result(sweep.leader_changes.iloc[-1]).seed == SEEDS - 1
 
 
+def test_a_run_counts_once_whatever_its_row_says() -> None:
+    check = CheckResult("violations.fencing", "harm", "failed", runs=7)
+    finding = ["not-finished", {"count": 1, "planned": 2}, "", ""]
+    twice = {"checks": json.dumps([check] * 2), "findings": json.dumps([finding] * 2)}
+    runs = [{"seed": seed, "verdict": "fail", "error": "", **twice} for seed in (0, 1, 0)]
+    merged = merge_aggregates([aggregate_runs(runs[:2]), aggregate_runs(runs[2:])])
+
+    assert [each.runs for each in merged.checks[check.subject]] == [3]
+    assert [each.runs for each in merged.findings.values()] == [3]
+
+
 def test_slow_runs_do_not_each_keep_a_chunk() -> None:
     tables = ChunkedTables()
-    for seed in range(2 * RUNS_MIN + 1):
+    for seed in range(2 * JOINED_RUNS + 1):
         tables.add(Chunk(crashed(seed, "KeyError")).pack())
 
-    assert [chunk.runs for chunk in tables.chunks] == [RUNS_MIN, RUNS_MIN, 1]
+    assert [chunk.runs for chunk in tables.chunks] == [JOINED_RUNS, JOINED_RUNS, 1]
 
 
 @pytest.mark.parametrize("values", [{"term": 1 << 70}, {"ended_by": "\udc80"}])
