@@ -97,7 +97,10 @@ class Distribution:
             seed: The seed of the run in which the value was observed.
             observed: The observed value, and whether it is censored (only a lower bound).
         """
-        self.by_seed.setdefault(seed, []).append(observed)
+        if seed in self.by_seed:
+            self.by_seed[seed].append(observed)
+        else:  # most runs have one value, and appending to an empty list would reserve room for four
+            self.by_seed[seed] = [observed]
 
     @property
     def runs(self) -> int:

@@ -17,7 +17,7 @@ from analysis.measures.columns import TABLES, Row, stored_columns
 if TYPE_CHECKING:
     import pyarrow as pa
 
-_CODEC = "lz4_raw"
+_CODEC = "zstd"
 
 
 class PackedRows:

@@ -221,7 +221,8 @@ class Runs:
             if slowest is None:
                 return Distribution(label or metric, "seconds", metric=metric, name=metric)
             return replace(slowest, label=label or slowest.label)
-        by_seed = {seed: [Observed(v)] for seed, v in self._read_values(metric).items() if v or not affected}
+        values = self.above_zero(metric) if affected else self._read_values(metric)
+        by_seed = {seed: [Observed(value)] for seed, value in values.items()}
         by_seed |= {seed: [Observed(v, True)] for seed, v in self.lower_bounds(metric).items()}
         return Distribution(label or metric, METRICS[metric].unit, by_seed, name=metric)
 
