@@ -46,7 +46,7 @@ notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
 	$(PIP) --editable '.[notebook]'
 	$(BIN)/jupyter lab --notebook-dir notebooks
 
-bench: .venv/.installed-dev ## measure the speed, as ratios and counts (a quarter of an hour)
+bench: .venv/.installed-dev ## measure the speed, as ratios and counts (20 minutes)
 	$(BIN)/python -m tools.benchmarks
 
 # Independent parts of the soak. Each takes ten to twenty minutes on two cores.

@@ -2,7 +2,7 @@
 
 - The lists under "Contents" in index.md become the sidebar.
 - The notebooks are copied beside the pages, and links follow them.
-- A link to a Markdown file in validation/ or tests/ becomes a download, like a link to any other file there.
+- A link to a Markdown file in validation/, tests/ or tools/ becomes a download, like any other file there.
 - A comment `<!-- playground: TEXT -->` is shown if the site has the playground.
 """
 
@@ -22,7 +22,7 @@ LINKS = {  # from where the repository has a page to where the site has it
     "../docs/": "../",
     "../../scenarios/README.md": "../reference/scenarios.md",
 }
-OUTSIDE_PAGE = re.compile(r"\]\((\.\./\.\./(?:validation|tests)/[\w/-]+\.md)(?:#[\w-]+)?\)")
+OUTSIDE_PAGE = re.compile(r"\]\((\.\./\.\./(?:validation|tests|tools)/[\w/-]+\.md)(?:#[\w-]+)?\)")
 PLAYGROUND = re.compile(r"^<!-- playground:\s(.+?)\s-->$", re.MULTILINE | re.DOTALL)
 
 

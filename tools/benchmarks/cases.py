@@ -376,7 +376,12 @@ def _measure_growth(what: str, make: Callable[[int], dict[str, Any]], size: int,
         str(leadersim.run(make(size)))
         events[size] = run_limits.events() - before
 
+    # Only a large run ends with a full garbage collection, which must not be charged for the objects of the
+    # other benchmarks and their libraries.
+    gc.collect()
+    gc.freeze()
     turns = Turns({"full": partial(run, size), "quarter": partial(run, size // 4)}, min(rounds, 3))
+    gc.unfreeze()
     growth = turns.ratio("full", "quarter") * events[size // 4] / events[size]
     return Measurement(f"an event, {size:,} / {size // 4:,} {what}", growth, "<= 1.5")
 
