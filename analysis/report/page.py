@@ -61,7 +61,7 @@ def report(source: Source, comparison_svg: bytes | None = None, is_saved: bool =
         elif incident := of_only_run(sweep):
             answer = incident
         else:
-            answer = _configuration(sweep, sweep.summary, sweep._answer())
+            answer = _configuration(sweep, sweep.summaries[0], sweep._answer())
         answers.append(note_saved(answer, sweep) if is_saved else answer)
     if not answers:
         raise UserError("there are no runs to report on")
@@ -81,8 +81,8 @@ def note_saved(answer: Answer, sweep: Sweep) -> Answer:
 
 def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answer | None:
     """Return the page of a sweep's only run, or None if it has several or that run cannot be repeated."""
-    summary = sweep.summary
-    if isinstance(summary, Comparison) or summary.runs != 1:
+    summary = sweep.summaries[0]  # `sweep.summary` may be a copy, for which the sweep has no scenario
+    if len(sweep.summaries) > 1 or summary.runs != 1:
         return None
     try:
         run = sweep.result()

@@ -61,3 +61,13 @@ def test_an_interrupt_never_leaves_half_a_run(monkeypatch: pytest.MonkeyPatch) -
     partial = vars(raised.value)["sweep"]
 
     assert (len(partial.runs), len(partial.leader_changes)) == (2, 2)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("seeds", [1, 2])
+def test_an_unfinished_sweep_has_a_report_with_its_settings(seeds: int) -> None:
+    unfinished = replace(leadersim.sweep("leader-crash-stop", seeds=seeds), planned=1000)
+    page = leadersim.report(unfinished)
+
+    assert "NOT FINISHED" in page
+    assert "crash: leader" in page
