@@ -19,6 +19,7 @@ from analysis.measures.columns import (
     add_times,
     cause_of,
     line_of,
+    stored_columns,
     times_of,
 )
 from analysis.measures.distribution import Distribution, Observed, largest
@@ -28,9 +29,11 @@ from analysis.render.catalogue import catalogue
 from analysis.summary.aggregate import Aggregate, merge_aggregates
 from analysis.summary.caching import cached_until_add
 from analysis.summary.chunks import Chunk, ChunkedTables
+from sim.errors import UserError
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
+_COLUMNS = stored_columns("runs")
 _REPAIRS = ("heal", "restart")
 _OUTAGES: dict[int | str, str] = {"none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
 
@@ -45,6 +48,15 @@ def line_title(cause: str, blocked: bool, from_last_contact: bool) -> str:
     if from_last_contact:
         cause = f"{cause}, from last contact"
     return f"{cause}, blocked" if blocked else cause
+
+
+def _require_column(name: str) -> None:
+    """Refuse a misspelt metric, which would otherwise look like a problem that no run had."""
+    if name not in _COLUMNS:
+        raise UserError(
+            f"a summary has no metric {name!r}; `leadersim show metrics` lists the names. "
+            "For your own measures and the violated properties, use the DataFrame `Sweep.runs`"
+        )
 
 
 def _title_lines(
@@ -146,6 +158,7 @@ class Runs:
     def _read(self, column: str) -> Iterator[tuple[int, Any]]:
         """Return the seed of each run that ended without an exception, with its value in a column."""
         if not self._tables.has_values("runs", column):  # most metrics apply only to some workloads
+            _require_column(column)
             return iter(())
         values = self._tables.column("runs", column)
         return compress(zip(self._seeds, values, strict=True), self._has_finished)
@@ -158,7 +171,9 @@ class Runs:
         Args:
             metric: The name of a metric.
         """
-        return self.values(metric + AT_LEAST)
+        _require_column(metric)
+        column = metric + AT_LEAST
+        return self.values(column) if column in _COLUMNS else {}
 
     def above_zero(self, metric: str) -> dict[int, Any]:
         """Return a metric's value for each seed, like `values`, but omit runs where it is zero or empty.
@@ -279,6 +294,7 @@ class Runs:
         Args:
             metric: "election_time", "failover_time" or "handover_time".
         """
+        _require_column(metric)
         return [row for row in self.by_fault if row.metric == metric]
 
     @property
