@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
+
 import pytest
 
 from analysis.render.terminal import OutputCapabilities, render
@@ -27,8 +29,8 @@ REPLAY = "leadersim run toy.yaml --seed 7"
 
 def shown(of: Result, look: OutputCapabilities | None = None, verbose: bool = True) -> list[str]:
     """Return the lines of a report."""
-    of._command = ReplayCommand("toy.yaml")
-    return render(of_only_run(of, verbose), look or OutputCapabilities()).splitlines()
+    replayable = replace(of, _command=ReplayCommand("toy.yaml"))
+    return render(of_only_run(replayable, verbose), look or OutputCapabilities()).splitlines()
 
 
 def squeezed(lines: list[str]) -> list[str]:
