@@ -48,7 +48,21 @@ def message(cls: type[T]) -> type[T]:
         >>> Heartbeat(3)
         Heartbeat(term=3)
     """
-    return dataclass(slots=True, frozen=_FROZEN)(cls)
+    slotted = dataclass(slots=True, frozen=_FROZEN)(cls)
+    if _FROZEN:
+        # A frozen dataclass has its own pickle format. We keep the usual one, because the process of a hosted
+        # program or a Dask worker may not be in developer mode.
+        for name, method in [("__getstate__", object.__getstate__), ("__setstate__", _restore_fields)]:
+            setattr(slotted, name, getattr(cls, name, method))
+    return slotted
+
+
+def _restore_fields(instance: object, state: tuple[dict[str, object] | None, dict[str, object]]) -> None:
+    """Fill a frozen instance with the state that `object.__getstate__` returned."""
+    attributes, slots = state
+    values = (attributes or {}) | slots
+    for name, value in values.items():
+        object.__setattr__(instance, name, value)
 
 
 @dataclass_transform(frozen_default=True, field_specifiers=(field,))

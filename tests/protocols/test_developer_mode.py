@@ -1,0 +1,28 @@
+"""Records are frozen under `python -X dev`, but a hosted program or a Dask worker may not be in that mode."""
+
+from __future__ import annotations
+
+import pickle
+import subprocess
+import sys
+
+import pytest
+
+from protocols.api import Entry
+
+NEXT_TERM = """
+import pickle, sys
+from dataclasses import replace
+
+entry = pickle.load(sys.stdin.buffer)
+pickle.dump(replace(entry, term=entry.term + 1), sys.stdout.buffer)
+"""
+
+
+@pytest.mark.slow
+def test_a_record_can_be_sent_to_a_process_in_developer_mode_and_back() -> None:
+    command = [sys.executable, "-X", "dev", "-c", NEXT_TERM]
+
+    answer = subprocess.check_output(command, input=pickle.dumps(Entry(3, "put")))
+
+    assert pickle.loads(answer) == Entry(4, "put")
