@@ -50,7 +50,8 @@ def test_the_engine_runs_in_the_browser(browser: Any, address: str) -> None:
     setup = "#scenario=five-nodes-and-a-store&protocol=kubernetes&seed=7&fence=off&pause=leader@12.5:18"
     allowed = {"permissions": ["clipboard-read", "clipboard-write"]}
     opened = Page(browser, address + setup, (address, f"blob:{address}"), **allowed)
-    opened.page.get_by_role("button", name="Copy YAML").click()
+    # The button appears once Python has started, which can take more than a minute on a busy machine.
+    opened.page.get_by_role("button", name="Copy YAML").click(timeout=300_000)
     opened.page.get_by_role("button", name="Copied").wait_for()
     copied = loads(opened.page.evaluate("navigator.clipboard.readText()"))
 
