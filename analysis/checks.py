@@ -21,7 +21,7 @@ from typing import Literal, NamedTuple
 
 from analysis.confidence import rank
 from analysis.grouping import group_by
-from analysis.measures.distribution import Distribution, Observed, largest
+from analysis.measures.distribution import Distribution, Observed, largest, longest_of
 from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import (
@@ -51,6 +51,7 @@ from sim.trace.expectation import (
     PERCENTILES,
     VIOLATION_PREFIX,
     Expectation,
+    count_runs_needed,
     split_percentile,
 )
 from sim.trace.records import LOST_COMMIT, HiddenProblem, ReadsChecked, Violated
@@ -424,6 +425,28 @@ def merge_checks(of_runs: Sequence[CheckResult]) -> CheckResult:
     return worst._replace(runs=runs, is_unsafe=is_unsafe, fix=combine_fixes(fixes))
 
 
+def allow_for_missing_runs(check: CheckResult, on_percentile: Expectation | None) -> CheckResult:
+    """Make a failed check unknown if the runs that an interrupted sweep lacks could still reverse it.
+
+    One slow run fails `downtime: "< 1s"` for good, and `downtime.max: "< 1s"` too. But further runs may lower
+    a median, or have the stale write that `stale_writes: ">= 1"` asks for.
+
+    Args:
+        check: A check over the runs that have finished.
+        on_percentile: The expectation that it checks, if that is on a percentile.
+    """
+    if check.outcome != "failed":
+        return check
+    if on_percentile is None:
+        is_final = not check.one_seed_suffices
+    else:
+        can_only_grow = on_percentile.percentile == "max"
+        is_final = can_only_grow and on_percentile.is_decided_between(check.observed or 0, inf)
+    if is_final:
+        return check
+    return _leave_unknown(check._replace(seed=None), Uncertainty("needs-all-runs"))
+
+
 def condense_checks(of_runs: list[CheckResult]) -> list[CheckResult]:
     """Return a few checks that can stand in for these when they are merged with those of further runs.
 
@@ -464,7 +487,8 @@ def check_percentile(
     check = CheckResult(
         expectation.name, "expect", "ok", expectation.text, is_unsafe=merged.is_unsafe, runs=runs
     )
-    probability, needed = PERCENTILES[percentile]
+    probability, _ = PERCENTILES[percentile]
+    needed = count_runs_needed(percentile)
     fields = {"name": expectation.name, "expected": expectation.text, "needed": needed}
     too_few = Uncertainty("too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, runs)})
     if _counts_from_the_best(expectation) and runs >= needed:
@@ -474,14 +498,14 @@ def check_percentile(
     if any(run.has_failed_by_waiting for run in of_runs):
         waits = _collect_waits(of_runs)
         lines = [*lines, waits]
-        wait = waits.percentile(percentile) or waits.observations[-1]  # as in `largest`
+        wait = largest([waits], percentile, needed) or waits.observations[-1]  # waits may be rare
         check = check._replace(wait_s=wait.value)
     if not any(line.runs for line in lines) and (merged.outcome != "ok" or runs >= needed):
         return merged._replace(seed=None)  # no run had anything to measure, so more runs would not help
-    observed = largest(lines, percentile)
+    observed = largest(lines, percentile, needed)
     if observed is None:
         # One line may exceed the threshold, although another has too few runs.
-        known = max(filter(None, (line.percentile(percentile) for line in lines)), default=None)
+        known = longest_of(line.percentile(percentile) for line in lines if line.runs >= needed)
         if known is None:
             return _leave_unknown(check, too_few)
         return _compare(check, expectation, Observed(known.value, censored=True), [too_few])

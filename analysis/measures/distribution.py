@@ -10,6 +10,7 @@ from typing import NamedTuple, final
 
 from analysis.confidence import Estimate, quantile, rank
 from analysis.formatting import format_seconds, format_value
+from sim.errors import UserError
 from sim.trace.expectation import PERCENTILES
 
 _BARS = "▁▂▃▄▅▆▇█"
@@ -135,8 +136,11 @@ class Distribution:
 
         Args:
             name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
+
+        Raises:
+            UserError: There is no percentile of that name.
         """
-        probability, needed = PERCENTILES[name]
+        probability, needed = _look_up(name)
         if self.runs < needed:
             return None
         exact, lower_bounds = self._split_values()
@@ -185,22 +189,33 @@ class Distribution:
         return subject | counts | percentiles | {"text": {"label": self.label, "cause": self.cause}}
 
 
-def largest(distributions: Sequence[Distribution], percentile: str) -> Observed | None:
+def largest(distributions: Sequence[Distribution], percentile: str, min_runs: int = 1) -> Observed | None:
     """Return the largest value that a percentile has in any distribution, or None if one has too few runs.
 
     Leader changes that were blocked, or that no fault began directly, may be rare however many runs
     there are, and so may one line of a fault that has several. The maximum then stands in for it.
+
+    A caller that needs more runs than it takes to compute the percentile passes their number as `min_runs`.
     """
-    sampled = {line.fault for line in distributions if line.percentile(percentile) is not None}
+    _, needed = _look_up(percentile)
+    needed = max(needed, min_runs)
+    sampled = {line.fault for line in distributions if line.runs >= needed}
     if not sampled:
         return None
     known = []
-    for distribution in distributions:
-        may_be_rare = distribution.blocked or distribution.from_last_contact or distribution.fault is None
-        value = distribution.percentile(percentile)
-        if value is None and (may_be_rare or distribution.fault in sampled):
-            value = distribution.percentile("max")
-        if value is None:
+    for line in distributions:
+        may_be_rare = line.blocked or line.from_last_contact or line.fault is None
+        if line.runs >= needed:
+            known.append(line.percentile(percentile))
+        elif may_be_rare or line.fault in sampled:
+            known.append(line.percentile("max"))
+        else:
             return None
-        known.append(value)
     return longest_of(known)
+
+
+def _look_up(percentile: str) -> tuple[float, int]:
+    """Return the probability of a percentile, and the number of runs that it takes to compute it."""
+    if percentile not in PERCENTILES:
+        raise UserError(f"unknown percentile {percentile!r}; choose from {', '.join(PERCENTILES)}")
+    return PERCENTILES[percentile]

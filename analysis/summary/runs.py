@@ -251,14 +251,18 @@ class Runs:
         percentile is computed separately for each fault, and the largest is returned. For other metrics, each
         run is one observation.
 
-        An entry of `expect:` for the same percentile can be stricter than this method, for two reasons. The
-        expectation also counts the time for which clients waited for a leader that was never replaced. And
-        for a minimum such as `availability.p99: ">= 99.9%"` it examines the worst runs, whereas this method
-        always sorts the values in ascending order.
+        An entry of `expect:` for the same percentile can be stricter than this method, for three reasons.
+        The expectation does not trust the median of fewer than five runs. It also counts the time for which
+        clients waited for a leader that was never replaced. And for a minimum such as
+        `availability.p99: ">= 99.9%"` it examines the worst runs, whereas this method always sorts the values
+        in ascending order.
 
         Args:
             metric: The name of a metric.
             name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
+
+        Raises:
+            UserError: There is no metric or percentile of that name.
         """
         return largest(self._lines_of(metric), name)
 

@@ -14,7 +14,8 @@ from typing import Literal
 VIOLATION_PREFIX = "violations."
 """The metric `violations.<property>` counts the violations of any one property."""
 PERCENTILES = {"p50": (0.5, 1), "p90": (0.9, 30), "p99": (0.99, 300), "max": (1.0, 1)}
-"""The suffixes that name a percentile of a metric over the seeds: its probability, and the runs it needs."""
+"""The suffixes that name a percentile, each with its probability and the runs that it takes to show it."""
+_RUNS_FOR_A_MEDIAN = 5
 HIGHER_IS_BETTER = ("availability", "one_leader_share", "operations", "operations.ok", "accepted_writes")
 MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
 
@@ -100,6 +101,22 @@ def split_percentile(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str,
     return name, ""
 
 
+def count_runs_needed(percentile: str) -> int:
+    """Return how many runs it takes to check an expectation on a percentile.
+
+    The chance that all runs stay below the true percentile must be under 5%. That takes about 30 runs for a
+    p90 and 300 for a p99. A median takes five, because 0.5 ** 5 is 3%. Screens still show the median of
+    fewer runs, but it does not decide a verdict.
+
+    >>> count_runs_needed("p50"), count_runs_needed("p90"), count_runs_needed("max")
+    (5, 30, 1)
+    """
+    if percentile == "p50":
+        return _RUNS_FOR_A_MEDIAN
+    _, needed = PERCENTILES[percentile]
+    return needed
+
+
 def default_runs(percentiles: Iterable[str]) -> int:
     """Return the number of runs of a sweep that must measure these percentiles. Empty names are ignored.
 
@@ -108,4 +125,4 @@ def default_runs(percentiles: Iterable[str]) -> int:
     >>> default_runs([""]), default_runs(["p50", "p99"])
     (100, 600)
     """
-    return max([100, *(2 * PERCENTILES[name][1] for name in percentiles if name)])
+    return max([100, *(2 * count_runs_needed(name) for name in percentiles if name)])

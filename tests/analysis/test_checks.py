@@ -8,8 +8,11 @@ from typing import Any
 
 import pytest
 
+from analysis.checks import CheckResult, check_percentile
+from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.metrics import Metrics
 from analysis.result import Result
+from analysis.sweep import gather
 from analysis.verdict import Verdict
 from leadersim._run.loading import from_dict
 from sim.trace.expectation import Expectation
@@ -20,6 +23,7 @@ from sim.trace.records import (
     LostLeadership,
     ReadyToServe,
     Record,
+    RunStarted,
     Started,
     Violated,
     WriteReachedStore,
@@ -267,20 +271,29 @@ def test_a_run_without_recovery_or_with_a_missed_fault_does_not_pass(
     assert verdict(*events, expect=expect).status == status
 
 
-def test_a_percentile_of_a_run_is_the_largest_of_any_fault() -> None:
+def check_median(events: Sequence[Record], text: str) -> tuple[str, float | None]:
+    """Return the outcome and the value of an expectation on the median, over five runs with these events."""
+    condition = replace(line(text), percentile="p50")
+    start, *others = recorded(*events)
+    assert isinstance(start, RunStarted)
+    results = [run([replace(start, seed=seed), *others], expect=[condition]) for seed in range(5)]
+    (summary,) = gather(results).summaries
+    (check,) = summary._limits
+    return check.outcome, check.observed
+
+
+def test_a_percentile_is_the_largest_of_any_fault() -> None:
     """The first fault is followed by elections of 2, 3 and 9, and the second by one of 5."""
     events = list(SERVICE)
     for term, (number, duration) in enumerate([(0, 2), (0, 3), (0, 9), (1, 5)], start=1):
         at = 20 * term
         events += [*crash_fault(at, "a", term, number), Started(at, "a", term)]
         events += elected(at + duration, "a", term + 1)
-    condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    found = judge(Metrics(run(recorded(*events))), [], [condition])
-    assert observe(found, condition.name) == ("ok", 5e-9)
+    assert check_median(events, "election_time < 6e-9") == ("ok", 5e-9)
 
 
-def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() -> None:
+def test_a_percentile_does_not_pool_a_blocked_change_with_the_others() -> None:
     """The same fault is followed by elections of 2, 3 and 9. The last has to wait for a majority."""
     events = list(SERVICE)
     for term, (down, duration) in enumerate([(0, 2), (0, 3), (7, 9)], start=1):
@@ -288,10 +301,18 @@ def test_a_percentile_of_a_run_does_not_pool_a_blocked_change_with_the_others() 
         events += [*crash_fault(at, "a", term), *crash(at, "b")]
         events += [Started(at + down, node, term) for node in "ab"]
         events += elected(at + duration, "a", term + 1)
-    condition = replace(line("election_time < 6e-9"), percentile="p50")
 
-    found = judge(Metrics(run(recorded(*events))), [], [condition])
-    assert observe(found, condition.name) == ("failed", 9e-9)
+    assert check_median(events, "election_time < 6e-9") == ("failed", 9e-9)
+
+
+def test_a_rare_group_with_too_few_runs_for_a_median_is_checked_by_its_maximum() -> None:
+    usual = Distribution("", "seconds", {seed: [Observed(1)] for seed in range(5)}, fault=0)
+    blocked = Distribution("", "seconds", {0: [Observed(1)], 1: [Observed(60)]}, fault=0, blocked=True)
+    condition = replace(line("election_time < 5"), percentile="p50")
+    of_runs = [CheckResult(condition.name, "expect", "ok")] * 5
+
+    check = check_percentile(condition, of_runs, [usual, blocked])
+    assert (check.outcome, check.observed) == ("failed", 60)
 
 
 @pytest.mark.parametrize(("limit", "status"), [("<= 15e-9", "pass"), ("< 15e-9", "fail")])

@@ -13,7 +13,7 @@ ISOLATION = "{at: 2s, isolate: leader, for: 25s}"
 
 @pytest.mark.parametrize("name", ["election_time", "failover_time", "failover_time.p50", "election_time.max"])
 def test_the_wait_breaks_an_expectation(name: str) -> None:
-    result = leadersim.sweep(load(ISOLATION, "timeout=60s", f"expect.{name}=< 5s"), seeds=2, jobs=1)
+    result = leadersim.sweep(load(ISOLATION, "timeout=60s", f"expect.{name}=< 5s"), seeds=5, jobs=1)
 
     assert list(result.checks.query("outcome == 'failed'")["observed"]) == [25]
     assert "leader-not-replaced" in list_codes(result)
@@ -52,4 +52,4 @@ def test_a_few_long_waits_do_not_decide_a_median() -> None:
 def test_a_quick_failover_does_not_vouch_for_a_fault_whose_effect_is_unseen(name: str) -> None:
     faults = "{at: 1s, crash: leader}, {at: 10s, latency: 400ms, for: 15s}"
 
-    assert leadersim.sweep(load(faults, f"expect.{name}=< 5s"), seeds=2, jobs=1).status == "inconclusive"
+    assert leadersim.sweep(load(faults, f"expect.{name}=< 5s"), seeds=5, jobs=1).status == "inconclusive"

@@ -170,8 +170,8 @@ def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
     ("slow_in", "limit", "status", "code"),
     [
         (set(), 2, "pass", None),
-        ({1}, 2, "pass", None),
-        ({1, 2}, 2, "inconclusive", "needs-workload"),
+        ({1, 2}, 2, "pass", None),
+        ({1, 2, 3}, 2, "inconclusive", "needs-workload"),
         ({1}, 1, "fail", "expectation-failed"),
     ],
 )
@@ -184,7 +184,7 @@ def test_a_percentile_of_downtime_needs_a_workload_if_enough_runs_do_to_move_it(
         return [SLOW, *failover(S)] if seed in slow_in else failover(S)
 
     condition = Expectation("downtime", "<", limit, f"< {limit}s", percentile="p50")
-    summary = summary_of(happened, 3, expect=[condition], clients=())
+    summary = summary_of(happened, 5, expect=[condition], clients=())
 
     assert (summary.status, serious_codes(summary)) == (status, [code] if code else [])
 

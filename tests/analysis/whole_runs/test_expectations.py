@@ -73,7 +73,7 @@ def test_slow_network_without_a_workload_cannot_meet_a_limit_on_downtime(limit: 
 )
 def test_rest_of_the_last_outage_counts_against_a_limit_on_downtime(limit: str, status: str) -> None:
     assert (
-        leadersim.sweep(raft_scenario(LATE_OUTAGE, f"expect: {{{limit}}}"), seeds=2, jobs=1).summary.status
+        leadersim.sweep(raft_scenario(LATE_OUTAGE, f"expect: {{{limit}}}"), seeds=5, jobs=1).summary.status
         == status
     )
 
@@ -144,10 +144,8 @@ def test_a_wait_that_never_ends_is_a_lower_bound(workload: str, wait: str, limit
 )
 def test_a_limit_on_election_time_is_met_if_the_leader_survives_a_fault(fault: str, expected: str) -> None:
     for name in ("election_time", "election_time.p50"):
-        assert (
-            leadersim.run(lease_scenario(f"faults: [{fault}]", f"expect: {{{name}: < 1s}}")).status
-            == expected
-        )
+        scenario = lease_scenario(f"faults: [{fault}]", f"expect: {{{name}: < 1s}}")
+        assert leadersim.sweep(scenario, seeds=5, jobs=1).status == expected
 
 
 @pytest.mark.parametrize(

@@ -37,6 +37,19 @@ def test_a_percentile_that_one_fault_exceeds_fails_although_another_is_too_rare(
     assert summary.status == "fail"
 
 
+@pytest.mark.parametrize(
+    ("seeds", "threshold", "status"),
+    [(4, "< 9s", "inconclusive"), (5, "< 9s", "pass"), (4, "< 1ms", "inconclusive"), (5, "< 1ms", "fail")],
+)
+@pytest.mark.parametrize("name", ["failover_time.p50", "downtime.p50"])
+def test_a_median_needs_five_runs(name: str, seeds: int, threshold: str, status: str) -> None:
+    """The chance that all runs are below the true median is 6% with four runs, and 3% with five."""
+    written = {"protocol": RAFT, "duration": "3s", "faults": [{"at": "1s", "crash": "leader"}]}
+    sweep = leadersim.sweep(written | {"expect": {name: threshold}}, seeds=seeds, jobs=1)
+
+    assert sweep.status == status
+
+
 def times_after(summary: Summary, fault: int, column: str = "election_time") -> list[float]:
     """Return one time of each change after a fault, in ascending order."""
     return sorted(row[column] for row in summary.rows("leader_changes") if row["fault"] == fault)
@@ -107,11 +120,11 @@ def test_a_percentile_of_a_time_that_was_still_growing_is_unknown() -> None:
         "expect: {stale_leader_time.p50: < 1min}",
     )
 
-    assert leadersim.sweep(lease_scenario(*lines), seeds=2, jobs=1).status == "inconclusive"
+    assert leadersim.sweep(lease_scenario(*lines), seeds=5, jobs=1).status == "inconclusive"
 
 
 def test_a_limit_on_a_percentile_does_not_allow_the_harm() -> None:
-    sweep = leadersim.sweep(SPLIT | {"expect": {"split_brain_time.p50": "< 10s"}}, seeds=2, jobs=1)
+    sweep = leadersim.sweep(SPLIT | {"expect": {"split_brain_time.p50": "< 10s"}}, seeds=5, jobs=1)
 
     assert sweep.summary.status == "fail"
     assert sweep.checks["reason"][0] == "split-brain"
