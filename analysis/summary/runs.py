@@ -133,7 +133,15 @@ class Runs:
         Args:
             table: "runs", "leader_changes", "outages", "faults", "violations", "exceptions" or
                 "assumptions".
+
+        Raises:
+            UserError: There is no table of that name.
         """
+        if table not in ("runs", *TABLES):
+            raise UserError(
+                f"a summary has no table {table!r}; choose from runs, {', '.join(TABLES)}. "
+                "The other tables are DataFrames of the `Result` or the `Sweep`"
+            )
         if table not in self._rows:
             self._rows[table] = list(self._tables.select(table))
         return self._rows[table]
@@ -199,10 +207,13 @@ class Runs:
     def runs_with(self, metric: str) -> int | None:
         """Return the number of runs in which a metric is above zero, or None if no run measured it.
 
+        A duration that was still in progress when its run ended counts too.
+
         Args:
             metric: The name of a metric, such as "split_brain_incidents".
         """
         values = self._read_values(metric)
+        values.update(self.lower_bounds(metric))
         return sum(map(bool, values.values())) if values else None
 
     def mean(self, metric: str) -> Estimate | None:
@@ -298,7 +309,10 @@ class Runs:
         Args:
             metric: "election_time", "failover_time" or "handover_time".
         """
-        _require_column(metric)
+        if metric not in TIMES:
+            raise UserError(
+                f"{metric!r} is not the duration of a leader change; choose from {', '.join(TIMES)}"
+            )
         return [row for row in self.by_fault if row.metric == metric]
 
     @property

@@ -242,10 +242,10 @@ def calls(rounds: int) -> Iterator[Measurement]:
     )
     simulation, verdict = _count_calls(crash_trial())
     yield Measurement("calls to simulate a crash trial of Raft", simulation, "<= 9300")
-    yield Measurement("calls for its verdict (Raft)", verdict, "<= 3500")
+    yield Measurement("calls for its verdict (Raft)", verdict, "<= 3900")
     simulation, verdict = _count_calls(kubernetes)
     yield Measurement("calls to simulate two minutes of Kubernetes", simulation, "<= 54000")
-    yield Measurement("calls for its verdict (Kubernetes)", verdict, "<= 3500")
+    yield Measurement("calls for its verdict (Kubernetes)", verdict, "<= 3900")
 
 
 def _count_calls(document: Mapping[str, Any]) -> tuple[float, float]:

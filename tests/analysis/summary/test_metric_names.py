@@ -4,8 +4,9 @@ from __future__ import annotations
 
 import pytest
 
+import leadersim
 from leadersim.errors import UserError
-from tests.support.handmade_summaries import summary_of
+from tests.support.handmade_summaries import failover, summary_of
 
 
 @pytest.mark.parametrize(
@@ -17,6 +18,37 @@ def test_an_unknown_metric_is_refused(method: str) -> None:
 
     with pytest.raises(UserError, match="'split_brain'"):
         getattr(summary, method)("split_brain")
+
+
+@pytest.mark.parametrize("metric", ["downtime", "failover_time"])
+def test_an_unknown_percentile_is_refused(metric: str) -> None:
+    summary = summary_of(lambda seed: [], runs=1)
+
+    with pytest.raises(UserError, match="'p95'"):
+        summary.percentile(metric, "p95")
+
+
+@pytest.mark.parametrize(
+    ("method", "name"), [("rows", "violation"), ("rows", "split_brain"), ("times", "downtime")]
+)
+def test_a_name_for_which_a_summary_may_lack_the_rows_is_refused(method: str, name: str) -> None:
+    summary = summary_of(lambda seed: [], runs=1)
+
+    with pytest.raises(UserError, match=repr(name)):
+        getattr(summary, method)(name)
+
+
+def test_the_summary_of_a_result_has_the_metrics_that_its_screen_does_not_show() -> None:
+    """A Raft leader that is isolated does not learn that it was replaced."""
+    scenario = {"protocol": "raft", "duration": "3s", "faults": [{"at": "1s", "isolate": "leader"}]}
+
+    assert leadersim.run(scenario).summary.runs_with("stale_leaders") == 1
+
+
+def test_a_failover_that_never_ended_is_above_zero() -> None:
+    summary = summary_of(lambda seed: failover(None), runs=2)
+
+    assert summary.runs_with("failover_time") == 2
 
 
 def test_a_metric_that_no_run_measured_is_not_refused() -> None:

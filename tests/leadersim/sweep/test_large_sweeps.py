@@ -50,7 +50,9 @@ def assert_same(found: object, expected: Sweep) -> None:
     assert isinstance(found, Sweep)
     assert found.summary.as_dict() == expected.summary.as_dict()
     for table in STORED:
-        assert found.summaries[0].rows(table) == expected.summaries[0].rows(table)
+        found_rows = found.summaries[0]._tables.select(table)
+        expected_rows = expected.summaries[0]._tables.select(table)
+        assert list(found_rows) == list(expected_rows)
     assert_frame_equal(found.runs, expected.runs, check_exact=True)
 
 
