@@ -449,6 +449,11 @@ def simulate(
         request.node.add_report_section("call", "leadersim", f"{outcome}\nreplay: {result.replay}\n")
         if check and not result.verdict.ok:
             report = _leadersim_reporters[request.function, result.name, result.protocol].failure(result)
+            if any(finding.code == "too-few-runs" for finding in result.verdict.findings):
+                report += (
+                    "\nIn this test, --seeds cannot help, because `simulate` checks one run."
+                    "\nTo check a percentile, use `assert leadersim.sweep(scenario)`."
+                )
             pytest.fail(f"{outcome} (if you expect this, pass check=False)\n{report}")
         return result
 

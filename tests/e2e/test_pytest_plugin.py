@@ -384,6 +384,15 @@ def test_percentiles_are_checked_over_all_seeds(folder: Path) -> None:
     assert "1 failed, 1 passed" in output
 
 
+def test_the_fixture_says_how_to_check_a_percentile(folder: Path) -> None:
+    (folder / "median.yaml").write_text(GOOD + "  failover_time.p50: < 400ms\n")
+    (folder / "test_it.py").write_text("def test_it(simulate):\n    simulate('median.yaml')\n")
+    output = pytest_in(folder, "test_it.py").stdout
+
+    assert "1 failed" in output
+    assert "leadersim.sweep" in output
+
+
 def test_a_missing_extra_is_reported_without_a_traceback(folder: Path) -> None:
     (folder / "conftest.py").write_text("import sys\nsys.modules['patroni'] = None\n")
     scenario = "schema: 2\nduration: 9s\nprotocol: patroni\nfaults: []\n"

@@ -101,6 +101,16 @@ def test_an_unfinished_sweep_does_not_suggest_other_options() -> None:
     assert TO_DECIDE not in [step.label for step in unfinished._answer().steps]
 
 
+def test_an_unfinished_summary_does_not_suggest_other_options(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(planning, "PROBE_S", 0)
+    interrupt_after(1, monkeypatch, KeyboardInterrupt())
+    with pytest.raises(KeyboardInterrupt) as raised:
+        leadersim.sweep("leader-crash-stop", jobs=1, overrides={"expect": {"downtime.p90": "< 9s"}})
+    summary = vars(raised.value)["sweep"].summary
+
+    assert TO_DECIDE not in [step.label for step in summary._answer().steps]
+
+
 def test_an_interrupt_never_leaves_half_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(planning, "PACKED_RUNS_MIN", 0)
     monkeypatch.setattr(planning, "PACKED_SEEDS_MIN", 0)
