@@ -87,13 +87,6 @@ def test_a_p99_comes_from_300_different_runs(monkeypatch: pytest.MonkeyPatch, tm
     assert 15 - 2 < p50 < p99 < longest < 15 + 4.4 * 2
 
 
-@pytest.mark.parametrize(("runs", "statistics"), [(4, ["max"]), (5, ["p50", "max"])])
-def test_a_median_needs_five_runs(runs: int, statistics: list[str], monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(LeaseSystem, "runs", lambda self, case: runs)
-
-    assert DEFAULTS["kubernetes"].statistics(FaultCase("graceful_stop")) == statistics
-
-
 @pytest.mark.parametrize("thresholds", [[7, 3, 9], [1, 5], [20, 30], [10]])
 def test_the_search_finds_the_least_threshold_and_its_seed(thresholds: list[int]) -> None:
     least = min(thresholds)

@@ -15,11 +15,12 @@ from leadersim._addons.check import battery
 from leadersim._addons.check.deployment import deployment_of
 from leadersim._addons.check.election import Options
 from leadersim._addons.check.readers import read
-from leadersim._addons.check.systems.base import FigureName
+from leadersim._addons.check.systems.base import FaultCase, FigureName
 from leadersim._addons.check.systems.database import LAGGING
 from leadersim._addons.check.systems.patroni import Patroni
 from leadersim._addons.check.systems.sentinel import RedisSentinel
 from leadersim._addons.hosted import patroni
+from protocols.api import SECOND
 from tests.addons.check.support import CASES, CONFIGS, Run
 
 SIZES = ("--members=3", "--set=servers=3")
@@ -145,6 +146,14 @@ def test_without_patroni_one_line_says_how_to_install_it(
     )
 
     assert (code, errors, "[not-simulated]" in text, "[patroni]" in text) == (3, "", True, True)
+
+
+@pytest.mark.parametrize("fault", ["machine_dead", "graceful_stop"])
+def test_a_median_that_can_be_required_has_five_runs(fault: str, monkeypatch: pytest.MonkeyPatch) -> None:
+    """Of all systems, Patroni with a short loop has the fewest runs."""
+    monkeypatch.setattr(Patroni, "period_ns", 2 * SECOND)
+
+    assert Patroni((), "etcd3", 3).runs(FaultCase(fault)) >= 5
 
 
 def test_a_dcs_that_is_not_simulated_is_named() -> None:

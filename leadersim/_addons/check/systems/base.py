@@ -17,7 +17,7 @@ from sim.rng.distributions import Histogram
 from sim.scenario import Scenario
 from sim.syntax import histograms
 from sim.syntax.quantities import write_duration
-from sim.trace.expectation import count_runs_needed
+from sim.trace.expectation import PERCENTILES
 from sim.trace.records import MetLimitation
 
 Values = Mapping[str, int]
@@ -291,7 +291,7 @@ class System(ABC):
 
     def statistics(self, case: FaultCase) -> list[str]:
         """Return the percentiles that the runs of a case support."""
-        return [name for name in STATISTICS if self.runs(case) >= count_runs_needed(name)]
+        return [name for name in STATISTICS if self.runs(case) >= PERCENTILES[name][1]]
 
     def measure_of(self, case: FaultCase) -> str:
         """Return the measure of a run that counts as the failover time of a case."""

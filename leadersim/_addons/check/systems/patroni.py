@@ -11,6 +11,7 @@ from leadersim._addons.check.systems.database import FAULTS, LAGGING, NO_REPLICA
 from protocols.api import SECOND
 from sim.errors import UserError, install_command
 from sim.syntax.quantities import write_duration
+from sim.trace.expectation import count_runs_needed
 
 _TTL_MIN_NS = 20 * SECOND
 _REQUIRED = 2
@@ -54,6 +55,8 @@ class Patroni(DatabaseSystem):
 
     def runs(self, case: FaultCase) -> int:
         """Return fewer runs for a short loop, because its phase matters less and its runs take longer."""
+        if case.fault == "graceful_stop":
+            return count_runs_needed("p50")  # because a user may require `graceful_stop.p50`
         count = 5 if self.period_ns > 5 * SECOND else 3
         return 2 * count if case.fault == "machine_dead" else count
 
