@@ -12,6 +12,7 @@ NodeId = str
 """The name of a node, which is a string such as "n1"."""
 Outcome = Literal["ok", "not_leader", "unknown"]
 T = TypeVar("T")
+_Attributes = dict[str, object]
 
 # Frozen dataclasses cost a third of a run's time, so they are used only under `python -X dev`. The tests run
 # every scenario once in that mode, to show that no code mutates a message.
@@ -57,10 +58,13 @@ def message(cls: type[T]) -> type[T]:
     return slotted
 
 
-def _restore_fields(instance: object, state: tuple[dict[str, object] | None, dict[str, object]]) -> None:
+def _restore_fields(instance: object, state: _Attributes | tuple[_Attributes | None, _Attributes]) -> None:
     """Fill a frozen instance with the state that `object.__getstate__` returned."""
-    attributes, slots = state
-    values = (attributes or {}) | slots
+    if isinstance(state, tuple):
+        attributes, slots = state
+        values = (attributes or {}) | slots
+    else:  # a class without fields has no slots
+        values = state
     for name, value in values.items():
         object.__setattr__(instance, name, value)
 
