@@ -140,6 +140,23 @@ def test_a_sweep_that_cannot_be_written_does_not_claim_saved_runs(
     assert "out/runs" in capsys.readouterr().err
 
 
+def test_the_advice_on_a_damaged_sweep_repairs_it(capsys: pytest.CaptureFixture[str]) -> None:
+    resume = [*COMMANDS["sweep"].split(), "--resume"]
+    undamaged = status(resume)
+    lost = min(Path("out/outages").iterdir())
+    lost.unlink()
+    marker = Path("out/runs", lost.name)
+
+    assert status(resume) == 2
+    printed = " ".join(capsys.readouterr().err.split())
+    assert f"delete {marker}" in printed
+    assert "add --resume" not in printed
+
+    marker.unlink()
+    assert status(resume) == undamaged
+    assert leadersim.read("out").summary.runs == 2
+
+
 @pytest.mark.slow
 @pytest.mark.parametrize(("kind", "name"), [("run", "r.md"), ("sweep", "r.md"), ("sweep", "r.html")])
 def test_only_a_report_on_saved_results_says_that_a_replay_may_differ(kind: str, name: str) -> None:
