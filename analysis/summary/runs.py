@@ -194,6 +194,8 @@ class Runs:
     def setting(self, column: str) -> Any:
         """Return the value of a column that is the same in all runs, or None if no run has it.
 
+        This reads only the first run that has a value. For a metric that differs between runs, use `values`.
+
         Args:
             column: A column of the table of runs, such as "fencing".
         """
@@ -225,6 +227,8 @@ class Runs:
         Args:
             metric: The name of a metric.
         """
+        if _COLUMNS.get(metric) == "text":
+            raise UserError(f"the column {metric!r} holds text, so it has no mean; read it with `values`")
         values = self._read_values(metric)
         return mean([*values.values()]) if values and not self.lower_bounds(metric) else None
 
@@ -240,6 +244,12 @@ class Runs:
             label: The label of the distribution. The default is the name of the metric.
             affected: Whether to leave out the runs in which the metric is zero.
         """
+        _require_column(metric)
+        if metric not in METRICS:
+            raise UserError(
+                f"the column {metric!r} is not a metric, so a summary has no distribution or percentile of "
+                "it; read it with `values`"
+            )
         if metric in TIMES:
             slowest = max(
                 self.times(metric), key=lambda row: row.percentile("p50") or Observed(0), default=None
@@ -256,7 +266,8 @@ class Runs:
         """Return a percentile of a metric, or None if there are too few runs to compute it.
 
         The result has the attributes `value` and `censored`, which is true if the value is only a lower
-        bound.
+        bound. The value is always one that was observed (the nearest rank). It can therefore differ from the
+        result of pandas, which interpolates by default.
 
         For `election_time`, `failover_time` and `handover_time`, each leader change is one observation. The
         percentile is computed separately for each fault, and the largest is returned. For other metrics, each

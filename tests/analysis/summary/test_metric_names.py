@@ -38,6 +38,14 @@ def test_a_name_for_which_a_summary_may_lack_the_rows_is_refused(method: str, na
         getattr(summary, method)(name)
 
 
+@pytest.mark.parametrize(("method", "column"), [("distribution", "simulated_time"), ("mean", "verdict")])
+def test_a_column_that_does_not_suit_a_statistic_is_refused(method: str, column: str) -> None:
+    summary = summary_of(lambda seed: [], runs=2)
+
+    with pytest.raises(UserError, match=repr(column)):
+        getattr(summary, method)(column)
+
+
 def test_the_summary_of_a_result_has_the_metrics_that_its_screen_does_not_show() -> None:
     """A Raft leader that is isolated does not learn that it was replaced."""
     scenario = {"protocol": "raft", "duration": "3s", "faults": [{"at": "1s", "isolate": "leader"}]}
