@@ -55,7 +55,8 @@ def _require_column(name: str) -> None:
     if name not in _COLUMNS:
         raise UserError(
             f"a summary has no metric {name!r}; `leadersim show metrics` lists the names. "
-            "For your own measures and the violated properties, use the DataFrame `Sweep.runs`"
+            'To see which properties were violated, use `summary.rows("violations")`. '
+            "The values of your own measures are in the DataFrame `Sweep.runs`"
         )
 
 
@@ -220,6 +221,10 @@ class Runs:
 
     def mean(self, metric: str) -> Estimate | None:
         """Return the mean of a metric with its 95 % confidence interval. The interval needs 100 runs.
+
+        Each run is one observation. If a run had several elections, its `election_time` is the longest of
+        them, so this is the mean of those longest times. The same goes for `failover_time` and
+        `handover_time`. To average over all leader changes instead, use the DataFrame `Sweep.leader_changes`.
 
         The result is None if no run measured the metric, or if any run ended too early to give more than a
         lower bound.
