@@ -30,6 +30,7 @@ from analysis.summary.aggregate import Aggregate, merge_aggregates
 from analysis.summary.caching import cached_until_add
 from analysis.summary.chunks import Chunk, ChunkedTables
 from sim.errors import UserError
+from sim.trace.expectation import VIOLATION_PREFIX
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
@@ -52,12 +53,17 @@ def line_title(cause: str, blocked: bool, from_last_contact: bool) -> str:
 
 def _require_column(name: str) -> None:
     """Refuse a misspelt metric, which would otherwise look like a problem that no run had."""
-    if name not in _COLUMNS:
+    if name in _COLUMNS:
+        return
+    if name.startswith(VIOLATION_PREFIX):
         raise UserError(
-            f"a summary has no metric {name!r}; `leadersim show metrics` lists the names. "
-            'To see which properties were violated, use `summary.rows("violations")`. '
-            "The values of your own measures are in the DataFrame `Sweep.runs`"
+            f"a summary does not count violations by property, so it has no metric {name!r}. "
+            'Use `summary.rows("violations")`, in which each row names its `seed` and its `property`'
         )
+    raise UserError(
+        f"a summary has no metric {name!r}; `leadersim show metrics` lists the names. "
+        "For your own measures, use the DataFrame `Sweep.runs`"
+    )
 
 
 def _title_lines(
@@ -211,6 +217,13 @@ class Runs:
         """Return the number of runs in which a metric is above zero, or None if no run measured it.
 
         A duration that was still in progress when its run ended counts too.
+
+        In a test, write `assert summary.runs_with("stale_writes") == 0`. With `assert not`, the test would
+        also pass if no run had measured stale writes.
+
+        The metric `violations` leaves out violations that came after one of the protocol's assumptions was
+        broken, for example by a long pause. Those are counted in `violations.assumptions_broken`, and can
+        fail a run too. `rows("violations")` lists both kinds.
 
         Args:
             metric: The name of a metric, such as "split_brain_incidents".

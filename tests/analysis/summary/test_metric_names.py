@@ -20,6 +20,16 @@ def test_an_unknown_metric_is_refused(method: str) -> None:
         getattr(summary, method)("split_brain")
 
 
+def test_the_refusal_of_one_propertys_count_does_not_send_the_user_to_a_list_that_has_it() -> None:
+    summary = summary_of(lambda seed: [], runs=1)
+
+    with pytest.raises(UserError, match=r"'violations\.stale_write'") as refusal:
+        summary.runs_with("violations.stale_write")
+
+    assert 'rows("violations")' in str(refusal.value)
+    assert "show metrics" not in str(refusal.value)
+
+
 @pytest.mark.parametrize("metric", ["downtime", "failover_time"])
 def test_an_unknown_percentile_is_refused(metric: str) -> None:
     summary = summary_of(lambda seed: [], runs=1)
