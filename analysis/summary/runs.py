@@ -57,8 +57,9 @@ def _require_column(name: str) -> None:
         return
     if name.startswith(VIOLATION_PREFIX):
         raise UserError(
-            f"a summary does not count violations by property, so it has no metric {name!r}. "
-            'Use `summary.rows("violations")`, in which each row names its `seed` and its `property`'
+            f"a summary has no metric {name!r}. It counts `violations` and `violations.assumptions_broken`, "
+            'but not the violations of each property. For those, use `summary.rows("violations")`, in which '
+            "each row names its `seed` and its `property`"
         )
     raise UserError(
         f"a summary has no metric {name!r}; `leadersim show metrics` lists the names. "
@@ -221,9 +222,10 @@ class Runs:
         In a test, write `assert summary.runs_with("stale_writes") == 0`. With `assert not`, the test would
         also pass if no run had measured stale writes.
 
-        The metric `violations` leaves out violations that came after one of the protocol's assumptions was
-        broken, for example by a long pause. Those are counted in `violations.assumptions_broken`, and can
-        fail a run too. `rows("violations")` lists both kinds.
+        A run can fail although its metric `violations` is zero, because that metric counts only violations of
+        safety properties while the protocol's assumptions held. It leaves out failed `liveness` checks, and
+        violations that followed a broken assumption, such as a long pause. `rows("violations")` lists every
+        violation.
 
         Args:
             metric: The name of a metric, such as "split_brain_incidents".
