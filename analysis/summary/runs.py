@@ -59,7 +59,7 @@ def _require_column(name: str) -> None:
         raise UserError(
             f"a summary has no metric {name!r}. It counts `violations` and `violations.assumptions_broken`, "
             'but not the violations of each property. For those, use `summary.rows("violations")`, in which '
-            "each row names its `seed` and its `property`"
+            "each row has a `seed`, a `property` and the `count` of its violations"
         )
     raise UserError(
         f"a summary has no metric {name!r}; `leadersim show metrics` lists the names. "
@@ -224,8 +224,8 @@ class Runs:
 
         A run can fail although its metric `violations` is zero, because that metric counts only violations of
         safety properties while the protocol's assumptions held. It leaves out failed `liveness` checks, and
-        violations that followed a broken assumption, such as a long pause. `rows("violations")` lists every
-        violation.
+        violations that followed a broken assumption, such as a long pause. `rows("violations")` includes
+        these too. One row can stand for several violations of a property, so add up the column `count`.
 
         Args:
             metric: The name of a metric, such as "split_brain_incidents".
