@@ -15,14 +15,13 @@ Whether a violation counts was decided during the run, by `sim.monitors.guarante
 from __future__ import annotations
 
 from collections.abc import Iterable, Iterator, Mapping, Sequence
-from dataclasses import replace
 from math import inf
 from typing import Literal, NamedTuple
 
 from analysis.confidence import rank
 from analysis.grouping import group_by
-from analysis.measures.distribution import Distribution, Observed, largest, longest_of
-from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
+from analysis.measures.distribution import Observed
+from analysis.measures.election_time import TIMES_OF_REPLACEMENT
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import (
     ANOMALY_PREFIX,
@@ -34,6 +33,7 @@ from analysis.measures.metrics import (
 )
 from analysis.measures.uncertainty import (
     NO_FIX,
+    NOTHING_TO_TIME,
     Fix,
     Uncertainty,
     combine_fixes,
@@ -48,10 +48,10 @@ from analysis.measures.unreplaced_leaders import measure_unreplaced_s
 from protocols.api import SECOND
 from sim.trace.expectation import (
     HIGHER_IS_BETTER,
-    PERCENTILES,
     VIOLATION_PREFIX,
     Expectation,
     count_runs_needed,
+    probability_of,
     split_percentile,
 )
 from sim.trace.records import LOST_COMMIT, HiddenProblem, ReadsChecked, Violated
@@ -76,6 +76,7 @@ _METRIC_OF_PROPERTY = {
 }
 """The properties whose violation a metric also counts, whether or not an assumption was broken."""
 _NOT_OF_SAFETY = LIVENESS | {"exception", "uncaught_exception"}
+_PROLONGED_BY_HANDOVERS = ("election_time", "handover_time", "downtime", "longest_outage", "availability")
 
 
 class CheckResult(NamedTuple):
@@ -97,6 +98,7 @@ class CheckResult(NamedTuple):
     runs: int = 1  # how many runs have this outcome
     is_minimum: bool = False  # whether the worst run is the one with the lowest value
     wait_s: float = 0  # how long clients waited for a leader that was not replaced
+    is_handover: bool = False  # whether it is the `election_time` of a run that had only planned handovers
 
     @property
     def has_failed_by_waiting(self) -> bool:
@@ -289,12 +291,19 @@ def _check_invariants_watched(facts: Facts) -> Iterator[CheckResult]:
 
 
 def _check_limitations(facts: Facts, with_threshold: Sequence[str]) -> Iterator[CheckResult]:
-    for name, warning, hides in facts.end.deviations:
-        if would_matter(hides, with_threshold):
-            check = report_unknown(
-                f"model.{name}", HARM_NOT_SIMULATED, name=name, notice=warning, hides=hides
-            )
-            yield check._replace(fix={"accept": [*facts.end.accepted, name]})
+    for limitation in facts.end.deviations:
+        if not would_matter(limitation.hides, with_threshold):
+            continue
+        name = limitation.name
+        # To accept a limitation with a remedy would pass a scenario that has tested nothing.
+        if limitation.remedy is None:
+            advice = " If you accept this limitation, the verdict applies only to the model."
+            fix: Fix = {"accept": [*facts.end.accepted, name]}
+        else:
+            advice = ""  # the warning says what to change
+            fix = dict(limitation.remedy)
+        fields = {"name": name, "notice": limitation.warning, "hides": limitation.hides, "advice": advice}
+        yield report_unknown(f"model.{name}", HARM_NOT_SIMULATED, **fields)._replace(fix=fix)
 
 
 def would_matter(hidden: HiddenProblem | None, with_threshold: Iterable[str]) -> bool:
@@ -311,9 +320,7 @@ def would_matter(hidden: HiddenProblem | None, with_threshold: Iterable[str]) ->
     (True, False, True)
     """
     if hidden == "a slow handover":
-        return any(
-            name in ("handover_time", "downtime", "longest_outage", "availability") for name in with_threshold
-        )
+        return any(name in _PROLONGED_BY_HANDOVERS for name in with_threshold)
     if hidden == "outages":
         return any(
             not _problem_of(name) and name not in ("not_recovered", MISSED_FAULTS) for name in with_threshold
@@ -373,6 +380,8 @@ def check_condition(metrics: Metrics, expectation: Expectation, kind: Kind = "ex
     wants_more = is_lower_threshold and not expects_problem(expectation)
     is_minimum = wants_more or name in HIGHER_IS_BETTER
     check = CheckResult(expectation.name, kind, "ok", expectation.text, is_minimum=is_minimum)
+    if name == "election_time" and observed is not None:
+        check = check._replace(is_handover=metrics.observe("failover_time") is None)
     if name in TIMES_OF_REPLACEMENT and expectation.is_limit:
         # If a failed leader is never replaced, there is no election to time, but the clients still wait.
         wait_s = measure_unreplaced_s(metrics.facts)
@@ -442,26 +451,17 @@ def merge_checks(of_runs: Sequence[CheckResult]) -> CheckResult:
     return worst._replace(runs=runs, is_unsafe=is_unsafe, fix=combine_fixes(fixes))
 
 
-def allow_for_missing_runs(check: CheckResult, on_percentile: Expectation | None) -> CheckResult:
+def allow_for_missing_runs(check: CheckResult) -> CheckResult:
     """Make a failed check unknown if the runs that an interrupted sweep lacks could still reverse it.
 
-    One slow run fails `downtime: "< 1s"` for good, and `downtime.max: "< 1s"` too. But further runs may lower
-    a median, or have the stale write that `stale_writes: ">= 1"` asks for.
-
-    Args:
-        check: A check over the runs that have finished.
-        on_percentile: The expectation that it checks, if that is on a percentile.
+    One slow run fails `downtime: "< 1s"` for good. But further runs may lower a median, or have the stale
+    write that `stale_writes: ">= 1"` asks for.
     """
-    if check.outcome != "failed":
-        return check
-    if on_percentile is None:
-        is_final = not check.one_seed_suffices
-    else:
-        can_only_grow = on_percentile.percentile == "max"
-        is_final = can_only_grow and on_percentile.is_decided_between(check.observed or 0, inf)
-    if is_final:
-        return check
-    return _leave_unknown(check._replace(seed=None), Uncertainty("needs-all-runs"))
+    _, percentile = split_percentile(check.name, METRICS)
+    is_reversible = bool(percentile) or check.one_seed_suffices
+    if check.outcome == "failed" and is_reversible:
+        return _leave_unknown(check._replace(seed=None), Uncertainty("needs-all-runs"))
+    return check
 
 
 def condense_checks(of_runs: list[CheckResult]) -> list[CheckResult]:
@@ -487,104 +487,56 @@ def _rank(check: CheckResult) -> tuple[int, bool, float]:
     return OUTCOMES.index(check.outcome), check.observed is None, value
 
 
-def check_percentile(
-    expectation: Expectation, of_runs: Sequence[CheckResult], lines: Sequence[Distribution]
-) -> CheckResult:
-    """Check an expectation on a percentile over all runs.
+def check_percentile(expectation: Expectation, of_runs: Sequence[CheckResult]) -> CheckResult:
+    """Check an expectation on a percentile, given what `check_run` made of it in each run.
 
-    Args:
-        expectation: The entry of `expect:`.
-        of_runs: What `check_run` made of it in each run.
-        lines: The values of the metric. For the times of leader changes there is a line for each fault, and
-            the slowest counts.
+    Each run contributes the one value that it observed. A run without a value is left out, so runs without a
+    failover cannot make up for slow ones.
     """
-    percentile = expectation.percentile
     runs = len(of_runs)
     merged = merge_checks(of_runs)
-    check = CheckResult(
-        expectation.name, "expect", "ok", expectation.text, is_unsafe=merged.is_unsafe, runs=runs
-    )
-    probability, _ = PERCENTILES[percentile]
-    needed = count_runs_needed(percentile)
-    fields = {"name": expectation.name, "expected": expectation.text, "needed": needed}
-    too_few = Uncertainty("too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, runs)})
-    if _counts_from_the_best(expectation) and runs >= needed:
-        best_first = sorted(of_runs, key=_rank, reverse=True)
-        deciding = best_first[rank(runs, probability) - 1]
-        return deciding._replace(seed=None, runs=runs)
-    if any(run.has_failed_by_waiting for run in of_runs):
-        waits = _collect_waits(of_runs)
-        lines = [*lines, waits]
-        wait = largest([waits], percentile, needed) or waits.observations[-1]  # waits may be rare
-        check = check._replace(wait_s=wait.value)
-    if not any(line.runs for line in lines) and (merged.outcome != "ok" or runs >= needed):
+    needed = count_runs_needed(expectation.percentile)
+    measured = [run for run in of_runs if run.observed is not None]
+    if not measured and (merged.outcome != "ok" or runs >= needed):
         return merged._replace(seed=None)  # no run had anything to measure, so more runs would not help
-    observed = largest(lines, percentile, needed)
-    if observed is None:
-        # One line may exceed the threshold, although another has too few runs.
-        known = longest_of(line.percentile(percentile) for line in lines if line.runs >= needed)
-        if known is None:
-            return _leave_unknown(check, too_few)
-        return _compare(check, expectation, Observed(known.value, censored=True), [too_few])
-    uncertainties = _find_percentile_uncertainties(expectation, of_runs, lines, observed)
-    return _compare(check, expectation, observed, uncertainties)
 
+    name = expectation.name
+    check = CheckResult(name, "expect", "ok", expectation.text, is_unsafe=merged.is_unsafe, runs=runs)
+    if len(measured) < needed:
+        fields = {"name": name, "expected": expectation.text, "needed": needed, "measured": len(measured)}
+        too_few = Uncertainty("too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, runs)})
+        return _leave_unknown(check, too_few)
 
-def _counts_from_the_best(expectation: Expectation) -> bool:
-    """Return whether a percentile says how many runs must reach a minimum.
-
-    `availability.p99: ">= 99.9%"` means that 99 % of the runs reach 99.9 %. Counted from the lowest value,
-    as other percentiles are, it would test nearly the best run. The median is the same from both ends.
-    """
-    return (
-        expectation.metric in HIGHER_IS_BETTER
-        and expectation.is_limit
-        and expectation.percentile in ("p90", "p99")
-    )
-
-
-def _collect_waits(of_runs: Sequence[CheckResult]) -> Distribution:
-    """Return the waits for a leader that was not replaced, as a line beside those of the leader changes."""
-    waits = Distribution("waits", "seconds")
-    for number, run in enumerate(of_runs):
-        if run.wait_s:
-            waits.add(number, Observed(run.wait_s, censored=run.has_failed_by_waiting))
-    return waits
+    value = _pick_percentile(expectation, [run.observed or 0 for run in measured])
+    upper_bounds = [inf if run.is_lower_bound else run.observed or 0 for run in measured]
+    observed = Observed(value, censored=_pick_percentile(expectation, upper_bounds) > value)
+    if any(run.has_failed_by_waiting and run.wait_s == value for run in measured):
+        check = check._replace(wait_s=value)
+    return _compare(check, expectation, observed, _find_percentile_uncertainties(expectation, of_runs))
 
 
 def _find_percentile_uncertainties(
-    expectation: Expectation,
-    of_runs: Sequence[CheckResult],
-    lines: Sequence[Distribution],
-    observed: Observed,
+    expectation: Expectation, of_runs: Sequence[CheckResult]
 ) -> Iterator[Uncertainty]:
-    """Yield what a percentile would be if each run whose own check is unknown had the worst value.
+    """Yield why a percentile could be worse than it was observed to be."""
+    # A run whose own check is unknown may have had the worst value. Downtimes of 1 s, 2 s and 3 s have a
+    # median of 2 s, but if the first is uncertain, it could be 3 s. That meets "< 4s", but not "< 2.5s".
+    unknown = [run for run in of_runs if run.outcome == "unknown" and run.reason != NOTHING_TO_TIME]
+    known = [run.observed for run in of_runs if run.outcome != "unknown" and run.observed is not None]
+    if unknown:
+        extreme = 0 if expectation.metric in HIGHER_IS_BETTER else inf
+        worst = _pick_percentile(expectation, known + [extreme] * len(unknown))
+        doubt = merge_checks(unknown)
+        yield Uncertainty(doubt.reason, worst, doubt.fix, doubt.fields)
 
-    Downtimes of 1 s, 2 s and 3 s have a median of 2 s. If the first is uncertain, the median could be 3 s.
-    That still meets "< 4s", but leaves "< 2.5s" unknown.
-    """
-    unknown = [check for check in of_runs if check.outcome == "unknown" and check.observed is not None]
-    if unknown and expectation.metric not in TIMES:  # a run has several of those, each censored or exact
-        worst = _assume_worst(expectation, unknown, lines)
-        merged = merge_checks(unknown)
-        yield Uncertainty(merged.reason, worst.value, merged.fix, merged.fields)
-    unseen = [check for check in of_runs if check.reason == "needs-workload"]
-    if unseen and expectation.metric in TIMES:  # clients may have waited, which would be a line of its own
-        yield Uncertainty("needs-workload", fix=unseen[0].fix)
-    if observed.censored:
-        yield Uncertainty("expectation-undecided", fix=combine_fixes(check.fix for check in unknown))
+    # With a handover of 50 ms in every run, and a failover of 3 s in a third of them, the median is 50 ms.
+    kinds = {run.is_handover for run in of_runs if run.observed is not None}
+    if len(kinds) > 1 and expectation.is_limit:
+        fields = {"name": expectation.name, "expected": expectation.text, "suffix": expectation.percentile}
+        yield Uncertainty("diluted-by-handovers", fields=fields)
 
 
-def _assume_worst(
-    expectation: Expectation, unknown: Sequence[CheckResult], lines: Sequence[Distribution]
-) -> Observed:
-    """Return the percentile if the runs of these `unknown` checks had had the worst possible value."""
-    extreme = Observed(0 if expectation.metric in HIGHER_IS_BETTER else inf)
-    worst_lines = []
-    for line in lines:
-        by_seed = dict(line.by_seed)
-        for check in unknown:
-            if check.seed in by_seed:
-                by_seed[check.seed] = [extreme]
-        worst_lines.append(replace(line, by_seed=by_seed))
-    return largest(worst_lines, expectation.percentile) or extreme
+def _pick_percentile(expectation: Expectation, values: Sequence[float]) -> float:
+    """Return a percentile, counted from the best run: 99 % of the runs reach `availability.p99`."""
+    best_first = sorted(values, reverse=expectation.metric in HIGHER_IS_BETTER)
+    return best_first[rank(len(values), probability_of(expectation.percentile)) - 1]

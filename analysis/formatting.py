@@ -84,6 +84,19 @@ def format_instant(at_ns: int, time_of_day_ns: int | None, decimals: int = 1) ->
     return format_time_of_day(time_of_day_ns + at_ns, decimals)
 
 
+def format_tick(at_ns: int, end_ns: int) -> str:
+    """Format a tick of a time axis from 0 to `end_ns`. All ticks of one axis have the same unit.
+
+    >>> [format_tick(seconds * SECOND, 1200 * SECOND) for seconds in (0, 400, 800)]
+    ['0s', '400s', '800s']
+    >>> format_tick(500 * MS, 2 * SECOND), format_tick(50 * MS, 200 * MS)
+    ('0.5s', '50ms')
+    """
+    if end_ns < SECOND:
+        return f"{at_ns / MS:g}ms"
+    return f"{at_ns / SECOND:.10g}s"
+
+
 def round_steps(on_clock: bool) -> Iterator[int]:
     """Yield the round distances between the ticks of a time axis in ns, in ascending order.
 

@@ -13,6 +13,9 @@ _USE_A_STEP_FILE = (
 )
 
 ADVICE = {
+    "leadersim.Summary": "Print a Result or a Sweep, or use its `status`, `findings` and DataFrames.",
+    "leadersim.Comparison": "Print the Sweep that `compare` returns, or use its DataFrame `configurations`.",
+    "leadersim.Distribution": "Use a column of the DataFrame `Sweep.runs` or `Sweep.leader_changes`.",
     "leadersim.config.Redlock": f"{REMOVED['redlock']}.",
     "leadersim.config.Shedlock": f"{REMOVED['shedlock']}.",
     "leadersim.protocol.Gather": (

@@ -60,7 +60,8 @@ class KnownLimitation:
     """One way in which a model differs from the real system.
 
     It has either a `name`, a condition `when` and a `warning`, or in `no_warning` the reason why it has none.
-    If the real system could do harm that the model omits, `hides` names that harm.
+    If the real system could do harm that the model omits, `hides` names that harm. If a change to the
+    scenario would show that harm, `remedy` has the settings to change, as far as they are always the same.
     """
 
     text: str
@@ -68,6 +69,7 @@ class KnownLimitation:
     when: LimitationCondition | None = None
     warning: str = ""
     hides: HiddenProblem | None = None
+    remedy: Mapping[str, str] | None = None
     no_warning: str = ""
 
     def __str__(self) -> str:
@@ -75,7 +77,7 @@ class KnownLimitation:
         if self.when is None:
             return f"{self.text} Runs do not warn about this. {self.no_warning}"
         paragraph = f"{self.text} An affected run shows this warning: {self.warning}"
-        if self.hides:
+        if self.hides and self.remedy is None:
             return (
                 f"{paragraph} This limitation can hide {self.hides}. To accept that risk, add `accept: "
                 f"[{self.name}]` to the scenario."

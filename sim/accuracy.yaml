@@ -19,11 +19,14 @@
 #   when     The condition under which a run gets the warning.
 #   hides    The problem that the real system could have but the model cannot show. Omit it if the limitation only
 #            makes a result too pessimistic.
+#   remedy   The settings, as for `--set`, with which the scenario would show that problem. Write {} if only the warning
+#            can describe the change. Runs suggest `accept:` only for limitations without a remedy.
 #
 # A limitation with `hides` makes a run that would have passed inconclusive, unless the scenario accepts the
 # limitation. This always applies to "any problem", "split brain", "stale reads" and "a lasting outage".
 # For "outages", which include a leader losing its role, it applies only if `expect:` checks a metric that is not about
-# safety. For "a slow handover", it applies only if `expect:` checks `handover_time`, the downtime or the availability.
+# safety. For "a slow handover", it applies only if `expect:` checks `election_time`, `handover_time`, the downtime
+# or the availability.
 #
 # A run meets a `when` condition if all of the condition's parts hold. sim/accuracy.py lists the allowed values.
 #
@@ -159,6 +162,7 @@ protocols:
         name: idle-disk
         when: {fault: [idle slow disk], of: server, run: [no clients]}
         hides: any problem
+        remedy: {workload: database-primary}
         warning: Nothing was written while the disk was slow, so the fault tested nothing. To add writes, use the
           workload database-primary.
       - text: In the model, the only disk operation that takes time is the fsync of the write-ahead log. Commits,
@@ -220,6 +224,7 @@ protocols:
         name: idle-disk
         when: {fault: [idle slow disk], of: server, settings: {write_interval: [0]}}
         hides: any problem
+        remedy: {protocol.write_interval: 1s}
         warning: "Nothing was written while the disk was slow, so the fault tested nothing. If other clients write to
           your etcd, add `write_interval: 1s` to the protocol."
       - text: A run ends when its duration is over, even if a disk is still stalled. It then does not show what happens
@@ -227,6 +232,7 @@ protocols:
         name: unfinished-stall
         when: {run: [stalled at the end], settings: {ensure_leadership: [never]}}
         hides: any problem
+        remedy: {}
         warning: A disk was still stalled when the run ended. In this release of etcd, a deposed leader revokes all
           leases when its disk recovers. To see that, make the run last longer than the stall.
       - &etcd-renewals
@@ -369,6 +375,7 @@ protocols:
         name: idle-disk
         when: {fault: [idle slow disk], of: server}
         hides: any problem
+        remedy: {}
         warning: "Nothing was written while the disk was slow, so the fault tested nothing. A standby writes when it
           starts, so add `crash: a follower` with `for: 100ms` soon after the disk becomes slow."
       - text: The simulated servers have the known limitations of `hashicorp-raft`, and always send each other datagrams
@@ -408,6 +415,7 @@ protocols:
         when: {fault: [pause, freeze, partition], of: leader, election: [during, after],
           settings: {preset: [vault]}, unstated: [grace_period]}
         hides: split brain
+        remedy: {}
         warning: The simulated Vault stops as soon as it learns that it has lost the lock, whereas a real one spends up
           to 90 s finishing its requests. Set grace_period to the time that your requests take.
       - text: On SIGTERM, the simulated holder releases the lock immediately. The real `consul lock` first waits up to 5
@@ -634,6 +642,7 @@ protocols:
         name: no-data
         when: {fault: [wipe], of: leader, run: [no clients]}
         hides: any problem
+        remedy: {workload: database-primary}
         warning: No client wrote any data, so the run cannot show which writes are lost when the primary's disk is
           wiped. To add writes, use the workload database-primary.
       - text: Every process runs on its own machine, unless `machines` puts a sentinel on the same machine as a Redis

@@ -40,9 +40,9 @@ from analysis.summary.figures import (
     format_mean,
     format_runs_with,
     has_lasting_split,
+    has_several_elections,
     has_slow_failover,
 )
-from analysis.summary.layout import on_kinds_of_elections
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import Summary
 from sim.trace.expectation import split_percentile
@@ -50,7 +50,6 @@ from sim.trace.expectation import split_percentile
 _TITLE_WIDTH = 10
 _BLOCKED = "[a]"
 _SAME_LEADER = "[b]"
-_SEVERAL_CAUSES = "[c]"
 _TWO_LEADERS = "*"
 
 
@@ -98,7 +97,6 @@ def list_footnotes(summaries: Sequence[Summary]) -> list[tuple[str, str]]:
     meanings = {
         _BLOCKED: "Includes a wait during which a fault made any election impossible.",
         _SAME_LEADER: "In at least half of these elections, the same node became leader again.",
-        _SEVERAL_CAUSES: " ".join(on_kinds_of_elections(summaries)),
         _TWO_LEADERS: "Includes time with two leaders, so a higher value is not an improvement.",
     }
     used = set()
@@ -159,12 +157,13 @@ def _choose_main(summaries: Sequence[Summary], with_intervals: bool) -> Iterator
     if any(summary.status != "pass" for summary in summaries):
         yield Quantity("verdict", _format_verdict)
 
-    title = "median\nelection\ntime"
     intervals = {}
     if with_intervals:
         intervals = {summary: _find_election_interval(summary) for summary in summaries}
+    name = _name_median("election_time", summaries)
+    title = _wrap(name)
     if any(intervals.values()):
-        title = "median\nelection time\n(95% confidence\ninterval)"
+        title = f"{fill(name, 15)}\n(95% confidence\ninterval)"
     yield Quantity(title, lambda summary: _format_election_cell(summary, intervals.get(summary)))
     if any(0 < summary.runs_with_election_time < summary.runs for summary in summaries):
         yield Quantity("runs\nwith an\nelection", _format_runs_with_election)
@@ -176,6 +175,12 @@ def _choose_main(summaries: Sequence[Summary], with_intervals: bool) -> Iterator
     yield _describe_availability(summaries, with_intervals)
     if any(map(count_runs_with_rejections, summaries)):
         yield Quantity("fencing\nrejected\na write\n(runs)", format_rejections)
+
+
+def _name_median(metric: str, summaries: Sequence[Summary]) -> str:
+    if any(map(has_several_elections, summaries)):
+        return f"median of each run's longest {metric.removesuffix('_time')}"
+    return f"median {metric.replace('_', ' ')}"
 
 
 def _format_verdict(summary: Summary) -> str:
@@ -201,8 +206,6 @@ def _mark_election_time(summary: Summary) -> list[str]:
         marks.append(_BLOCKED)
     if is_same_leader_elected(summary):
         marks.append(_SAME_LEADER)
-    if len(summary.times("election_time")) > 1:
-        marks.append(_SEVERAL_CAUSES)
     return marks
 
 
@@ -271,12 +274,12 @@ def _choose_problems(summaries: Sequence[Summary]) -> Iterator[Quantity]:
 
 def _choose_means_and_medians(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     if any(map(has_slow_failover, summaries)):
-        yield Quantity("median failover time", partial(_format_median, "failover_time"))
-    if any(summary.times("handover_time") for summary in summaries):
-        yield Quantity("median handover time", partial(_format_median, "handover_time"))
+        yield Quantity(_name_median("failover_time", summaries), partial(_format_median, "failover_time"))
+    if any(summary.distribution("handover_time").runs for summary in summaries):
+        yield Quantity(_name_median("handover_time", summaries), partial(_format_median, "handover_time"))
     # A short timeout has the best availability even while it deposes leaders that were merely slow.
     if len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1:
-        yield Quantity("leader changes per run", _format_leader_changes)
+        yield Quantity("elections per run", _format_leader_changes)
     for metric in list_labelled():
         if any(summary._read_values(metric) for summary in summaries):
             yield Quantity(f"mean {METRICS[metric].label}", partial(format_mean, metric))
@@ -299,7 +302,7 @@ def _format_anomalies(metric: str, summary: Summary) -> str:
 
 
 def _format_median(metric: str, summary: Summary) -> str:
-    return format_observed(summary.typical(metric))
+    return format_observed(summary.percentile(metric, "p50"))
 
 
 def _format_leader_changes(summary: Summary) -> str:

@@ -27,50 +27,32 @@ class Spread(NamedTuple):
 
 def election_time(runs: Runs) -> Spread | None:
     """Return the median election time with its confidence interval, or None if no leader was replaced."""
-    median = runs.typical("election_time")
-    longest = runs.percentile("election_time", "max")
-    slowest = _find_slowest_cause(runs)
-    if median is None or longest is None or slowest is None:
-        return None
-    shortest = min(row.observations[0].value for row in runs.times("election_time"))
-    return Spread(median, shortest, longest, None if median.censored else _get_interval(slowest.median))
-
-
-def _find_slowest_cause(runs: Runs) -> Distribution | None:
-    """Return the election times whose median is shown, or None if no leader was replaced."""
-    causes = runs.frequent("election_time")
-    return max(causes, key=lambda row: row.percentile("p50") or Observed(0), default=None)
+    return _find_median(runs.distribution("election_time"))
 
 
 def is_election_blocked(runs: Runs) -> bool:
-    """Return whether the median election time includes a wait during which no election was possible."""
-    slowest = _find_slowest_cause(runs)
-    return slowest is not None and slowest.blocked
+    """Return whether at least half of the election times include a wait while no election was possible."""
+    return 2 * len(runs.above_zero("election_blocked_time")) >= runs.runs_with_election_time > 0
 
 
 def is_same_leader_elected(runs: Runs) -> bool:
     """Return whether the old leader won at least half of the elections behind the median election time."""
-    slowest = _find_slowest_cause(runs)
-    if slowest is None or slowest.blocked:  # the wait decides the time, whoever wins afterwards
-        return False
-    elections = 0
-    reelections = 0
-    columns = "fault", "blocked_time", "from_last_contact", "planned", "old_leader", "new_leader"
-    for change in runs._tables.select("leader_changes", *columns):
-        cause = change["fault"], change["blocked_time"] > 0, change["from_last_contact"]
-        if cause == (slowest.fault, slowest.blocked, slowest.from_last_contact) and not change["planned"]:
-            elections += 1
-            reelections += change["new_leader"] == change["old_leader"]
-    return 2 * reelections >= elections
+    # After a wait, it does not matter who wins.
+    reelected = runs.above_zero("was_reelected").keys() - runs.above_zero("election_blocked_time").keys()
+    return 2 * len(reelected) >= runs.runs_with_election_time > 0
 
 
 def split_brain_time(runs: Runs) -> Spread | None:
     """Return the median split brain of those runs that had any, or None if no run has finished."""
     times = runs.distribution("split_brain_time", affected=True)
+    return _find_median(times) or per_run(runs, "split_brain_time")
+
+
+def _find_median(times: Distribution) -> Spread | None:
     median = times.percentile("p50")
     longest = times.percentile("max")
     if median is None or longest is None:
-        return per_run(runs, "split_brain_time")
+        return None
     return Spread(median, times.observations[0].value, longest, _get_interval(times.median))
 
 
@@ -113,11 +95,9 @@ def describe_spreads(summaries: Sequence[Runs]) -> str:
 
 def format_election_time(runs: Runs) -> str:
     """Return the median election time, or why there is none."""
-    median = runs.typical("election_time")
+    median = runs.percentile("election_time", "p50")
     if median is not None or not runs._read_values("period"):
         return format_observed(median)
-    if runs.times("handover_time"):
-        return "handover"
     leaderless = list(runs._read_values("leaderships").values()).count(0)
     return f"no leader in {leaderless:,}/{runs.runs:,}" if leaderless else "no failover"
 

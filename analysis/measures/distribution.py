@@ -5,7 +5,6 @@ from __future__ import annotations
 import math
 from collections.abc import Iterable, Sequence
 from dataclasses import dataclass, field
-from itertools import chain
 from typing import NamedTuple, final
 
 from analysis.confidence import Estimate, quantile, rank
@@ -15,7 +14,6 @@ from sim.trace.expectation import PERCENTILES
 
 _BARS = "▁▂▃▄▅▆▇█"
 _BINS = 8
-_SUBJECT = ("name", "unit", "metric", "fault", "blocked", "from_last_contact")
 
 
 @final
@@ -66,42 +64,14 @@ class Distribution:
     Attributes:
         label: The quantity in words, such as "election time".
         unit: The unit of the values, as in `leadersim show metrics`.
-        by_seed: A mapping from each run's seed to the values observed in that run. Runs without a value are
-            left out.
-        fault: For leader changes and outages, the index of the fault that caused them in the scenario's
-            `faults:` list. Otherwise None.
-        metric: For leader changes, "election_time", "failover_time" or "handover_time". Otherwise empty.
-        cause: For leader changes and outages, the name of the fault that caused them, or a phrase such as
-            "without a fault".
-        name: An identifier that does not depend on the wording of `label`. It is the name of a metric,
-            "outage", "outage_without_fault" or "outage_of_unknown_cause".
-        blocked: For leader changes, whether no election was possible for part of the time, for example
-            because there was no quorum.
-        from_last_contact: For leader changes, whether they were timed from the old leader's last contact with
-            its servers, rather than from the start of a fault.
+        by_seed: A mapping from each run's seed to its value. Runs without a value are left out.
+        name: The name of the metric.
     """
 
     label: str
     unit: str
-    by_seed: dict[int, list[Observed]] = field(default_factory=dict)
-    fault: int | None = None
-    metric: str = ""
-    cause: str = ""
+    by_seed: dict[int, Observed] = field(default_factory=dict)
     name: str = ""
-    blocked: bool = False
-    from_last_contact: bool = False
-
-    def add(self, seed: int, observed: Observed) -> None:
-        """Add an observation.
-
-        Args:
-            seed: The seed of the run in which the value was observed.
-            observed: The observed value, and whether it is censored (only a lower bound).
-        """
-        if seed in self.by_seed:
-            self.by_seed[seed].append(observed)
-        else:  # most runs have one value, and appending to an empty list would reserve room for four
-            self.by_seed[seed] = [observed]
 
     @property
     def runs(self) -> int:
@@ -111,17 +81,17 @@ class Distribution:
     @property
     def observations(self) -> list[Observed]:
         """All observations, in ascending order."""
-        return sorted(observed for of_run in self.by_seed.values() for observed in of_run)
+        return sorted(self.by_seed.values())
 
     @property
     def _has_lower_bounds(self) -> bool:
-        return any(observed.censored for observed in chain.from_iterable(self.by_seed.values()))
+        return any(observed.censored for observed in self.by_seed.values())
 
     def _split_values(self) -> tuple[list[float], list[float]]:
         """Return the exact values and the lower bounds, unsorted, which is faster than `observations`."""
         exact = []
         lower_bounds = []
-        for observed in chain.from_iterable(self.by_seed.values()):
+        for observed in self.by_seed.values():
             if observed.censored:
                 lower_bounds.append(observed.value)
             else:
@@ -140,7 +110,9 @@ class Distribution:
         Raises:
             UserError: There is no percentile of that name.
         """
-        probability, needed = _look_up(name)
+        if name not in PERCENTILES:
+            raise UserError(f"unknown percentile {name!r}; choose from {', '.join(PERCENTILES)}")
+        probability, needed = PERCENTILES[name]
         if self.runs < needed:
             return None
         exact, lower_bounds = self._split_values()
@@ -151,7 +123,7 @@ class Distribution:
         """The median with its 95 % confidence interval, or None if any value is only a lower bound."""
         if not self.by_seed or self._has_lower_bounds:
             return None
-        return quantile([[value for value, _ in of_run] for of_run in self.by_seed.values()], 0.5)
+        return quantile([value for value, _ in self.by_seed.values()], 0.5)
 
     @property
     def histogram(self) -> str:
@@ -184,38 +156,10 @@ class Distribution:
         percentiles = {
             name: (observed := self.percentile(name)) and observed._asdict() for name in PERCENTILES
         }
-        counts = {"runs": self.runs, "count": sum(map(len, self.by_seed.values()))}
-        subject = {key: getattr(self, key) for key in _SUBJECT}
-        return subject | counts | percentiles | {"text": {"label": self.label, "cause": self.cause}}
-
-
-def largest(distributions: Sequence[Distribution], percentile: str, min_runs: int = 1) -> Observed | None:
-    """Return the largest value that a percentile has in any distribution, or None if one has too few runs.
-
-    Leader changes that were blocked, or that no fault began directly, may be rare however many runs
-    there are, and so may one line of a fault that has several. The maximum then stands in for it.
-
-    A caller that needs more runs than it takes to compute the percentile passes their number as `min_runs`.
-    """
-    _, needed = _look_up(percentile)
-    needed = max(needed, min_runs)
-    sampled = {line.fault for line in distributions if line.runs >= needed}
-    if not sampled:
-        return None
-    known = []
-    for line in distributions:
-        may_be_rare = line.blocked or line.from_last_contact or line.fault is None
-        if line.runs >= needed:
-            known.append(line.percentile(percentile))
-        elif may_be_rare or line.fault in sampled:
-            known.append(line.percentile("max"))
-        else:
-            return None
-    return longest_of(known)
-
-
-def _look_up(percentile: str) -> tuple[float, int]:
-    """Return the probability of a percentile, and the number of runs that it takes to compute it."""
-    if percentile not in PERCENTILES:
-        raise UserError(f"unknown percentile {percentile!r}; choose from {', '.join(PERCENTILES)}")
-    return PERCENTILES[percentile]
+        return {
+            "name": self.name,
+            "unit": self.unit,
+            "runs": self.runs,
+            **percentiles,
+            "text": {"label": self.label},
+        }

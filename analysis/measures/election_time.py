@@ -24,7 +24,6 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
-from typing import NamedTuple
 
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.distribution import Observed
@@ -72,9 +71,11 @@ def find_leader_changes(
             blocked_ns=election_ns - timeline.electable_ns(failed_ns, elected_ns),
             phases=phases,
             onset_ns=failed_ns,
+            lost_ns=lost_ns,
             last_contact_ns=finder.find_last_contact_ns(replacement),
             from_last_contact=failure.from_last_contact,
             planned=failure.planned,
+            graceful=failure.graceful,
             fault=failure.fault,
             cause=history.name_cause(failure.fault, lost_ns),
             from_ns=from_ns,
@@ -118,9 +119,11 @@ class LeaderChange:
 
     # How it began
     onset_ns: int  # the start of the failure
+    lost_ns: int  # when `old` stepped down or was superseded, or else the end of the run
     last_contact_ns: int  # when `old` lost contact with the servers that it needs
     from_last_contact: bool  # whether that had to serve as the start of the failure
-    planned: bool  # whether it is a handover, after a graceful stop or a leadership transfer
+    graceful: bool  # whether it began with a graceful stop or a leadership transfer
+    planned: bool  # whether the old leader then handed over, which a program that just exits does not
     fault: FaultStarted | None  # the cause, if it is known
     cause: str  # the name of the fault, or "none" or "unknown"
 
@@ -134,26 +137,14 @@ class LeaderChange:
         """Whether a new leader was effective before the run ended."""
         return not self.failover.censored
 
-    def get_time(self, metric: str) -> Observed | None:
-        """Return its value of one of `TIMES`, or None if that metric does not apply to it."""
-        which, planned = TIMES[metric]
-        if planned != self.planned:
-            return None
-        return self.election if which == "election" else self.failover
 
+TIMES = ("election_time", "failover_time", "handover_time")
+"""The metrics of leader changes. The value of a run is that of the longest change which the metric covers.
 
-class TimeSelection(NamedTuple):
-    """Which time of which changes a metric reports."""
-
-    which: str  # "election" or "failover"
-    planned: bool  # whether it covers the handovers, or all other changes
-
-
-TIMES = {
-    "election_time": TimeSelection("election", planned=False),
-    "failover_time": TimeSelection("failover", planned=False),
-    "handover_time": TimeSelection("failover", planned=True),
-}
-"""The metrics of leader changes. In a run each is the longest; its percentiles are over single changes."""
+    the leader                                 election_time   failover_time   handover_time
+    fails                                      yes             yes
+    is stopped, and just exits                 yes             yes             yes
+    is stopped or asked, and hands over        yes                             yes
+"""
 TIMES_OF_REPLACEMENT = ("election_time", "failover_time")
-"""Those that count from a failure, and so also limit the wait for a leader that is not replaced."""
+"""Those that cover failures, and so also limit the wait for a failed leader that is not replaced."""

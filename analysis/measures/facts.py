@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
-from collections import Counter, defaultdict
+from collections import defaultdict
 from functools import cached_property
 from operator import attrgetter
 from typing import TypeVar, cast
@@ -87,17 +87,6 @@ class Facts:
     def availability(self) -> Availability:
         """The period from the first effective leader to the scenario's `duration`, and its downtime."""
         return measure_availability(self.timeline, self.start.duration_ns)
-
-    @cached_property
-    def time_by_leaders_ns(self) -> Counter[str]:
-        """The time of `availability` with "none", "one" and "several" leaders. An idle lock has one."""
-        times: Counter[str] = Counter()
-        for moment, duration_ns in self.timeline.between(self.availability.from_ns, self.availability.to_ns):
-            if is_split(self.start, moment.leaders):
-                times["several"] += duration_ns
-            else:
-                times["one" if moment.reached else "none"] += duration_ns
-        return times
 
     @property
     def served_in_split_brain(self) -> float | None:

@@ -9,7 +9,8 @@ The first of these rules that applies decides:
    that it needs, or at the start of the fault if that is later.
 
 The first two rules also give the cause. Under the last, a fault is named only if it is the single suspect.
-Beside a fault that slows the servers down, the failure of a standby is no suspect.
+Beside a fault that slows the servers down, the failure of a standby is no suspect. That guess is only a
+label: no time, metric or verdict depends on it.
 
     what happens to a leader that loses its role at 40 s    rule   start
     it is cut off at 30 s, after a last contact at 25 s     1      30 s
@@ -39,12 +40,14 @@ class FailureStart(NamedTuple):
     Attributes:
         at_ns: The instant from which the election time and the failover time count.
         fault: The cause, if it is known.
-        planned: Whether the leader itself was stopped or asked to leave on purpose.
+        graceful: Whether the leader itself was stopped gracefully, or asked to leave.
+        planned: Whether it then handed over.
         from_last_contact: Whether rule 4 applied, and no fault began later than that contact.
     """
 
     at_ns: int
     fault: FaultStarted | None
+    graceful: bool = False
     planned: bool = False
     from_last_contact: bool = False
 
@@ -73,23 +76,36 @@ class FailureStartFinder:
         """Return when the leader that was replaced had failed, and why."""
         old, _, lost_ns = replacement
         failure = self._apply_rules(replacement)
-        direct_cause = failure.fault
-        if direct_cause:
-            # Stopping the servers on which a leader depends is not a handover.
-            return failure._replace(planned=direct_cause.planned and old.node in direct_cause.targets)
         if not failure.from_last_contact:
-            return failure
-        # If a leader was lost before the first fault, later losses need not be due to faults either.
-        if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
-            return failure
+            return self._classify(failure, old)
         silent_ns = failure.at_ns
-        fault = self._history.find_suspect_of_loss(old.node, silent_ns, lost_ns)
-        if fault and self._was_over(fault, old, silent_ns):
-            fault = None
+        fault = self._guess_cause(old, silent_ns, lost_ns)
         cause_ns = self._history.find_earliest_cause_ns(old.node, silent_ns, lost_ns)
         if cause_ns > silent_ns:  # until then, the leader was only between two heartbeats
             return FailureStart(cause_ns, fault)
         return failure._replace(fault=fault)
+
+    def _classify(self, failure: FailureStart, old: Leader) -> FailureStart:
+        """Return a failure with whether it began with a graceful stop or a handover."""
+        # A stop counts even if a second fault leaves it unclear which of the two is the cause.
+        faults = [span.start for span in self._history.select_started(failure.at_ns, failure.at_ns)]
+        if failure.fault:
+            faults.append(failure.fault)
+        # Stopping the servers on which a leader depends is not a handover.
+        graceful = any((each.graceful or each.planned) and old.node in each.targets for each in faults)
+        cause = failure.fault
+        planned = cause is not None and cause.planned and old.node in cause.targets
+        return failure._replace(graceful=graceful, planned=planned)
+
+    def _guess_cause(self, old: Leader, silent_ns: int, lost_ns: int) -> FaultStarted | None:
+        """Return the only suspect for a leader's silence, if there is one. It is just a label."""
+        # If a leader was lost before the first fault, later losses need not be due to faults either.
+        if not self._history.has_hit(self._timeline.replacements[0].lost_ns):
+            return None
+        fault = self._history.find_suspect_of_loss(old.node, silent_ns, lost_ns)
+        if fault and self._was_over(fault, old, silent_ns):
+            return None
+        return fault
 
     def find_last_contact_ns(self, replacement: Replacement) -> int:
         """Return when the old leader lost contact with the servers that it needs, and never got over it."""

@@ -27,7 +27,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.outages import find_recovery_timeouts
 from analysis.measures.timeline import Interval, Timeline, overlap_ns, total_ns
 from protocols.api import SECOND
-from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit
+from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit, explain_removed_metric
 from sim.trace.records import (
     LOST_COMMIT,
     AnomalyDetected,
@@ -125,20 +125,26 @@ def metric(
 
 @metric("election_time", unit="seconds", censored=True)
 def election_time(facts: Facts) -> Measurement:
-    """Longest time from the failure of a leader until the next one was elected."""
-    return longest_of(change.get_time("election_time") for change in facts.leader_changes)
+    """Longest time from a leader's failure, stop or transfer until the next leader was elected."""
+    return longest_of(change.election for change in facts.leader_changes)
 
 
 @metric("failover_time", unit="seconds", censored=True)
 def failover_time(facts: Facts) -> Measurement:
-    """Longest time from the failure of a leader until a new leader could serve clients."""
-    return longest_of(change.get_time("failover_time") for change in facts.leader_changes)
+    """Longest time from the failure of a leader until a new leader could serve clients.
+
+    A leader that exits without handing over has failed too, even if it was stopped gracefully.
+    """
+    return longest_of(change.failover for change in facts.leader_changes if not change.planned)
 
 
 @metric("handover_time", unit="seconds", censored=True)
 def handover_time(facts: Facts) -> Measurement:
-    """Longest time from a graceful stop or leadership transfer until a new leader could serve clients."""
-    return longest_of(change.get_time("handover_time") for change in facts.leader_changes)
+    """Longest time from a graceful stop or leadership transfer until a new leader could serve clients.
+
+    It includes the stops at which the program hands nothing over, since those are the slow ones.
+    """
+    return longest_of(change.failover for change in facts.leader_changes if change.graceful)
 
 
 @metric("acquire_time", unit="seconds", censored=True)
@@ -201,27 +207,14 @@ def availability(facts: Facts) -> Value:
     return None if downtime(facts) is None else facts.availability.fraction
 
 
-def _measure_leader_share(leaders: str, facts: Facts) -> Value:
+@metric("split_brain_share", unit="fraction", grows_in_split_brain=True)
+def split_brain_share(facts: Facts) -> Value:
+    """Fraction of the measurement period in which there was split brain."""
     if availability(facts) is None:
         return None
-    return facts.time_by_leaders_ns[leaders] / facts.availability.period_ns
-
-
-for _name, _leaders, _doc in (
-    ("no_leader_share", "none", "no leader could serve clients, and there was no split brain"),
-    (
-        "one_leader_share",
-        "one",
-        "a leader could serve clients (or the lock had just been released) without split brain",
-    ),
-    ("split_brain_share", "several", "there was split brain"),
-):
-    metric(
-        _name,
-        unit="fraction",
-        doc=f"fraction of the measurement period in which {_doc}",
-        grows_in_split_brain=_leaders == "several",
-    )(partial(_measure_leader_share, _leaders))
+    period = facts.availability
+    incidents = [(incident.from_ns, incident.to_ns) for incident in facts.split_brain]
+    return overlap_ns(incidents, period.from_ns, period.to_ns) / period.period_ns
 
 
 @metric("not_recovered", unit="count")
@@ -510,11 +503,6 @@ def _declare_gaps(name: str, doc: str, get_gaps: Callable[[Facts], Sequence[Inte
 
 
 _declare_gaps(
-    "gaps.effective",
-    "no leader could serve clients, including at startup and while a lock was free",
-    lambda facts: _drop_warm_up(facts.timeline.gaps),
-)
-_declare_gaps(
     "gaps.claimed",
     "no running node considered itself leader",
     lambda facts: _drop_warm_up(facts.timeline.unclaimed),
@@ -551,7 +539,6 @@ for _name, _counter, _doc in (
     ("operations.ok", "ok", "client commands that succeeded"),
     ("operations.fail", "fail", "client commands that certainly had no effect"),
     ("operations.info", "info", "client commands with an unknown outcome, or still open at the end"),
-    ("operations.attempts", "attempts", "client requests sent, including retries"),
 ):
     metric(_name, unit="count", doc=_doc, is_main=False)(partial(_read_tally, _counter))
 
@@ -580,7 +567,6 @@ def _measure_latency(percent: int, facts: Facts) -> Value:
 for _name, _percent, _doc in (
     ("p50", 50, "median"),
     ("p99", 99, "99th percentile"),
-    ("longest", 100, "maximum"),
 ):
     metric(
         f"latency.{_name}",
@@ -603,12 +589,6 @@ def messages(facts: Facts) -> Value:
 def bytes_sent(facts: Facts) -> Value:
     """Estimated bytes sent; at trace level digest, they are counted only if the scenario needs them."""
     return facts.run.costs.bytes if facts.run.costs.weigh else None
-
-
-@metric("disk_syncs", unit="count", is_main=False)
-def disk_syncs(facts: Facts) -> Value:
-    """Calls of fsync."""
-    return facts.run.costs.fsyncs
 
 
 LIVENESS = frozenset({"convergence", "progress", "stability"})
@@ -725,7 +705,7 @@ class Metrics(Mapping[str, Value]):
     def _count_violations(self, name: str) -> Value:
         """Return the value of `violations.<property>`."""
         if not name.startswith(VIOLATION_PREFIX):
-            raise KeyError(f"unknown metric '{name}'")
+            raise KeyError(explain_removed_metric(name) or f"unknown metric '{name}'")
         property_name = name.removeprefix(VIOLATION_PREFIX)
         if count := sum(violation.property == property_name for violation in self.facts.of(Violated)):
             return count

@@ -29,14 +29,15 @@ from sim.trace.records import ReadsChecked
 Fix = Mapping[str, str | int | list[str]]
 """Values for a scenario by their paths, as `--set` takes them. A number is of seconds, or else of `seeds`."""
 NO_FIX: Fix = {}
+NOTHING_TO_TIME = "nothing-to-time"
+EXPECT_NOT_RECOVERED = "expect.not_recovered"
 
 _WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
 """The metrics of the service that clients received, each with its worst possible value."""
 _PROBLEMS_OF_A_STORE = ("stale_writes", "lost_writes")
 _COUNTS_OF_DOWNTIME = ("anomalies.jobs_missed", "operations.fail", "operations.info")
 """What an outage adds to for as long as it lasts, but is counted only within the duration."""
-_SHARES_HURT_BY_OUTAGES = ("availability", "one_leader_share", "no_leader_share", "failed_writes")
-_SHARES_HURT_BY_SPLIT_BRAIN = ("one_leader_share", "split_brain_share")
+_SHARES_HURT_BY_OUTAGES = ("availability", "failed_writes")
 _COUNTS_OF_EXCLUSION = ("violations", "violations.exclusive_leadership")
 _COUNTS_OF_A_FAST_LEADER = ("anomalies.admitted_over_limit", "anomalies.early_starts")
 _NEGLIGIBLE_GAIN_S = 0.01
@@ -108,7 +109,7 @@ def _extrapolate_share(facts: Facts, name: str, value: float, threshold: float) 
     Over 60 s, `availability: ">= 90%"` is the same limit as `downtime: "<= 6s"`, so it has the same outcome.
     """
     outage_s = _measure_overrun_s(facts) if name in _SHARES_HURT_BY_OUTAGES else 0
-    split_brain_s = _measure_late_split_brain_s(facts) if name in _SHARES_HURT_BY_SPLIT_BRAIN else 0
+    split_brain_s = _measure_late_split_brain_s(facts) if name == "split_brain_share" else 0
     if not (outage_s or split_brain_s):
         return
     period_s = facts.availability.period_ns / SECOND
@@ -187,7 +188,7 @@ def explain_unmeasured(facts: Facts, name: str) -> Uncertainty:
     if name in TIMES:
         action = "stop" if name == "handover_time" else "crash"
         fault = f"[{{at: {facts.start.duration_ns / 2 / SECOND:g}s, {action}: leader}}]"
-        return Uncertainty("nothing-to-time", fix={} if facts.listed_faults else {"faults": fault})
+        return Uncertainty(NOTHING_TO_TIME, fix={} if facts.listed_faults else {"faults": fault})
     if name == "stale_writes" and not (facts.has_workload or facts.start.replication):
         return Uncertainty("expectation-undecided", fix={"workload": "external-store"})
     if name in ("lost_writes", "failed_writes") and not facts.has_workload:
@@ -222,8 +223,13 @@ def question_survival(facts: Facts) -> Uncertainty | None:
 
 
 def decide_recovery(facts: Facts) -> Fix:
-    """Return what decides a run that ended in an outage. To end a fault sooner would change the question."""
-    expectation: Fix = {"expect.not_recovered": "0"}
+    """Return what decides a run that ended in an outage. To end a fault sooner would change the question.
+
+    If no election is possible, no protocol could recover, so the scenario should expect the outage. Otherwise
+    the protocol should have recovered, and the scenario should require that.
+    """
+    is_impossible = facts.timeline.ends_in(facts.timeline.blocked) and not facts.was_stopped
+    expectation: Fix = {EXPECT_NOT_RECOVERED: "1" if is_impossible else "0"}
     if facts.was_stopped or not facts.end.last_repair_ns:
         return expectation
     longer: Fix = {"duration": ceil(facts.end.last_repair_ns / SECOND)}
@@ -300,6 +306,9 @@ def combine_fixes(fixes: Iterable[Fix]) -> Fix:
                 combined[path] = max(earlier, value)
             elif isinstance(value, list) and isinstance(earlier, list):
                 combined[path] = sorted({*earlier, *value})
+            elif path == EXPECT_NOT_RECOVERED and value != earlier:
+                # To allow the outage would also excuse the runs that could have recovered.
+                combined[path] = "0"
     if "duration" in combined:  # to end a fault as well would hide what the longer run is meant to show
         return {path: value for path, value in combined.items() if not path.endswith(".for")}
     return combined

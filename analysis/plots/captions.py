@@ -38,7 +38,7 @@ class Captions:
         self._texts: dict[tuple[str, str], str] = {}
         self._units: dict[str, str] = {}
         for sweep in self._sweeps:
-            for summary in sweep.summaries:
+            for summary in sweep._summaries:
                 self._learn_settings(summary)
 
     def _learn_settings(self, summary: Summary) -> None:
@@ -94,6 +94,16 @@ class Captions:
                 yield (f"The {quantity} leaves out {others:,} of {total}, which had no such leader change.")
         elif others:
             yield f"The plot leaves out {others:,} of {total}, which did not measure {quantity}."
+
+
+def name_metric(runs: pd.DataFrame, metric: str) -> str:
+    """Return a column of the table of runs in words, which say if it is the longest of several times."""
+    # `leader_changes` does not count an election that the end of the run cut short.
+    finished = runs.filter(["leader_changes"]).sum(axis=1)
+    unfinished = runs.filter(["election_time" + AT_LEAST]).count(axis=1)
+    if metric in TIMES and (finished + unfinished > 1).any():
+        return f"longest {metric.removesuffix('_time')} of each run"
+    return metric.replace("_", " ")
 
 
 def _load_if_sweep(item: SourceItem) -> SourceItem:

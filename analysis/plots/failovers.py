@@ -12,10 +12,10 @@ from analysis.formatting import (
     format_duration,
     format_time_of_day,
 )
-from analysis.measures.columns import AT_LEAST, Row, line_of
+from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.election_time import TIMES
-from analysis.plots.captions import Captions
+from analysis.plots.captions import Captions, name_metric
 from analysis.plots.style import (
     QUIET,
     annotate_row,
@@ -34,7 +34,6 @@ from analysis.plots.style import (
     start_of,
     swatch,
 )
-from analysis.summary.runs import line_title
 from analysis.tables import per_run, phase_breakdown
 from analysis.tables.across_runs import By, group_columns, group_rows
 from analysis.tables.per_run import Source, run_columns, sweeps
@@ -55,15 +54,15 @@ def failover_cdf(
     The x coordinate is in seconds, and the y coordinate is a fraction from 0 to 1. The x axis is logarithmic
     if the longest time is over 30 times the shortest median.
 
-    If a run ended before its failover finished, the curve stays below 100%. The legend counts these
-    unfinished failovers, and gives the same median and maximum as the `Summary`.
+    Each run is one value, which is that of its longest failover. The legend therefore gives the same median
+    and maximum as the printed sweep. If a run ended before its failover finished, the curve stays below 100%,
+    and the legend counts these unfinished failovers.
 
     Args:
-        source: A `Result`, a `Sweep`, the path of saved results, a list of these, or a `leader_changes`
-            DataFrame.
+        source: A `Result`, a `Sweep`, the path of saved results, or a list of these. To plot every single
+            leader change instead of the longest of each run, pass the DataFrame `leader_changes`.
         metric: "election_time", "failover_time" or "handover_time".
-        by: The column or columns that group the failovers. By default each fault of each configuration gets
-            a curve.
+        by: The column or columns that group the values. By default each configuration gets a curve.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
@@ -76,50 +75,44 @@ def failover_cdf(
 
     Example:
         >>> from leadersim import examples, plots
-        >>> ax = plots.failover_cdf(examples.three_elections(), by="protocol")
+        >>> ax = plots.failover_cdf(examples.three_elections().leader_changes, by=[])
         >>> ax.get_legend().get_texts()[0].get_text()
-        'raft: median 0.28 s, max > 5.0 s, 1 of 2 not recovered'
+        'all: median 0.28 s, max > 5.0 s, 1 of 2 not recovered'
     """
     if not isinstance(metric, str) or metric not in TIMES:
         raise UserError(f"metric {metric!r} is not one of {', '.join(TIMES)}")
     captions = Captions(source)
-    changes = per_run.table(captions.source, "leader_changes")
-    table = changes[changes["planned"] == TIMES[metric].planned].reset_index(drop=True)
-    has_runs = not any(isinstance(part, pd.DataFrame) for part in captions.source)
-    runs = per_run.runs(captions.source) if has_runs else changes
-    keys = group_columns(runs if by is None else table, by)
-    of_run = [key for key in keys if key in run_columns(runs)]
-
-    plotted = _label_groups(table, of_run, captions)
-    absent = [label for label in _label_groups(runs, of_run, captions) if label not in plotted]
-
-    # Faults of different scenarios can have the same index.
-    if by is None and (len(set(map(line_of, rows_of(table)))) > 1 or table["cause"].nunique() > 1):
-        titles = map(line_title, table["cause"], table["blocked_time"] > 0, table["from_last_contact"])
-        table = table.assign(cause=list(titles))
-        keys.append("cause")
-        if table.groupby("cause")["fault"].nunique().max() > 1:
-            keys.append("fault")
+    has_changes = any(isinstance(part, pd.DataFrame) and "onset" in part for part in captions.source)
+    if has_changes:
+        table = _select_changes(per_run.table(captions.source, "leader_changes"), metric)
+        quantity = metric.replace("_", " ")
+    else:
+        table = per_run.runs(captions.source)
+        quantity = name_metric(table, metric)
+    keys = group_columns(table, by)
     curves = {}
     for key, rows in group_rows(table, keys):
         curves[captions.label(keys, key)] = _collect_times(rows, metric)
-    if curves:
-        for name in absent:  # the legend still names them
-            curves[name] = Distribution(metric, "seconds")
-    ax = cdf(curves, metric.replace("_", " "), ax)
-    return footnote(ax, captions.describe_omissions(runs, metric) if has_runs else ())
+    has_values = any(curve.runs for curve in curves.values())
+    ax = cdf(curves if has_values else {}, quantity, ax)
+    return footnote(ax, captions.describe_omissions(table, metric))
 
 
-def _label_groups(table: pd.DataFrame, columns: list[str], captions: Captions) -> list[str]:
-    return [captions.label(columns, key) for key, _ in group_rows(table, columns)]
+def _select_changes(changes: pd.DataFrame, metric: str) -> pd.DataFrame:
+    """Return the rows of `leader_changes` that one of `TIMES` covers, with a column of its name."""
+    if metric == "failover_time":
+        return changes[~changes["planned"]]
+    if metric == "handover_time":
+        renamed = {"failover_time": metric, "failover_time" + AT_LEAST: metric + AT_LEAST}
+        return changes[changes["graceful"]].rename(columns=renamed)
+    return changes
 
 
-def _collect_times(changes: pd.DataFrame, metric: str) -> Distribution:
-    """Return one of `TIMES` for these leader changes. One that had not ended has only its lower bound."""
-    column = f"{TIMES[metric].which}_time"
-    times = changes[column]
-    observations = map(Observed, times.fillna(changes[column + AT_LEAST]), times.isna())
-    return Distribution(metric, "seconds", {i: [observed] for i, observed in enumerate(observations)})
+def _collect_times(rows: pd.DataFrame, metric: str) -> Distribution:
+    """Return one of `TIMES` for the rows that have it. One that had not ended has only its lower bound."""
+    exact = [Observed(time) for time in rows[metric].dropna()]
+    unfinished = [Observed(time, censored=True) for time in rows[metric + AT_LEAST].dropna()]
+    return Distribution(metric, "seconds", dict(enumerate(exact + unfinished)))
 
 
 @apply_style
@@ -218,7 +211,7 @@ def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Ax
     loaded = sweeps(source)
     table = phase_breakdown.failover_phases(loaded)
     captions = Captions(loaded)
-    notes = list(captions.describe_omissions(per_run.runs(loaded), "failover_time", "handover_time"))
+    notes = list(captions.describe_omissions(per_run.runs(loaded), "election_time"))
     if not len(table):
         return footnote(placeholder(axes_or_new(ax), "no leader changes"), notes)
     keys = group_columns(table, by)

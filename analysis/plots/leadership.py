@@ -107,7 +107,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         ['partition', 'n1', 'n2', 'n3', 'leader changes', 'service', 'split brain', 'stale writes']
     """
     found = sweeps(source)
-    if [len(sweep.summaries) for sweep in found] != [1]:
+    if [len(sweep._summaries) for sweep in found] != [1]:
         raise UserError("lanes shows one run: pass a single run, or the runs of one configuration")
     run = found[0].result()
     facts = run.metrics.facts
@@ -134,7 +134,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
     )
     legend_below(ax, _build_legend(segments, facts))
     notes = [f"{'; '.join(roles(run.records))}. The colour changes with each new term."]
-    if (total := found[0].summary.runs) > 1:
+    if (total := found[0]._summary.runs) > 1:
         notes.append(f"Only the worst of {format_count(total, 'run')} is shown.")
     return footnote(ax, notes)
 
@@ -207,7 +207,7 @@ def _build_change_row(facts: Facts) -> _Row:
         labels = _label(noun, duration_ns, has_ended=not change.election.censored)
         to_s = _seconds(change.onset_ns + duration_ns)
         bars.append(Bar(_seconds(change.onset_ns), to_s, tint(HUES[0], 0.3), labels))
-    return _Row("leader changes", bars, format_count(len(changes), "change") if changes else "none")
+    return _Row("leader changes", bars, format_count(len(changes), "election") if changes else "none")
 
 
 def _build_service_row(metrics: Metrics) -> _Row:

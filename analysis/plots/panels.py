@@ -25,7 +25,12 @@ from analysis.compare.three_results import (
 from analysis.measures.distribution import Observed
 from analysis.plots.style import ANOMALY, FAINT, INK, SOFT, em, grey, literal, series_color, truncate
 from analysis.render import LABELS
-from analysis.summary.figures import availability_title, count_runs_with_rejections, is_split_only_on_waking
+from analysis.summary.figures import (
+    availability_title,
+    count_runs_with_rejections,
+    has_several_elections,
+    is_split_only_on_waking,
+)
 from analysis.summary.summary import Summary
 from sim.escaping import escape
 
@@ -49,8 +54,10 @@ class Panel(NamedTuple):
 
 def choose_panels(summaries: Sequence[Summary]) -> list[Panel]:
     """Return the three results, and the writes that fencing rejected if there were any."""
+    has_several = any(map(has_several_elections, summaries))
+    title = "Longest election" if has_several else "Election time"
     panels = [
-        Panel("Election time", "median (s)", election_time, format_election_time),
+        Panel(title, "median (s)", election_time, format_election_time),
         Panel(
             "Split brain",
             "median, if any (s)",

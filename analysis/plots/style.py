@@ -205,7 +205,7 @@ def rows_of(table: pd.DataFrame) -> list[Row]:
 
 def start_of(sweeps: Sequence[Sweep]) -> int | None:
     """Return the time of day at which all runs start, in ns, or None if they have none in common."""
-    starts = {summary.setting("time_of_day") for sweep in sweeps for summary in sweep.summaries}
+    starts = {summary.setting("time_of_day") for sweep in sweeps for summary in sweep._summaries}
     if len(starts) != 1 or None in starts:
         return None
     return round(float(starts.pop()) * SECOND)

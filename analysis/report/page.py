@@ -12,7 +12,7 @@ import yaml
 from analysis import plots
 from analysis.compare.comparison import Comparison
 from analysis.formatting import format_count
-from analysis.measures.distribution import Distribution
+from analysis.measures.election_time import TIMES
 from analysis.render import (
     Answer,
     Block,
@@ -32,7 +32,7 @@ from analysis.report.incident import IncidentAnalysis, incident_page
 from analysis.result import Result
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
-from analysis.summary.figures import has_slow_failover
+from analysis.summary.figures import has_slow_failover, name_time
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
@@ -56,12 +56,12 @@ def report(source: Source, comparison_svg: bytes | None = None, is_saved: bool =
     """
     answers: list[Answer] = []
     for sweep in sweeps(source):
-        if isinstance(sweep.summary, Comparison):
-            answer = _comparison(sweep, sweep.summary, comparison_svg)
+        if isinstance(sweep._summary, Comparison):
+            answer = _comparison(sweep, sweep._summary, comparison_svg)
         elif incident := of_only_run(sweep):
             answer = incident
         else:
-            answer = _configuration(sweep, sweep.summaries[0], sweep._answer())
+            answer = _configuration(sweep, sweep._summaries[0], sweep._answer())
         answers.append(note_saved(answer, sweep) if is_saved else answer)
     if not answers:
         raise UserError("there are no runs to report on")
@@ -70,7 +70,7 @@ def report(source: Source, comparison_svg: bytes | None = None, is_saved: bool =
 
 def note_saved(answer: Answer, sweep: Sweep) -> Answer:
     """Add a note that a replay may differ from saved results. A report does not read the scenario file."""
-    if not any(summary._command for summary in sweep.summaries):
+    if not any(summary._command for summary in sweep._summaries):
         return answer
     text = (
         "This report shows saved results. A replay command runs the scenario file as it is now, "
@@ -81,8 +81,8 @@ def note_saved(answer: Answer, sweep: Sweep) -> Answer:
 
 def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answer | None:
     """Return the page of a sweep's only run, or None if it has several or that run cannot be repeated."""
-    summary = sweep.summaries[0]  # `sweep.summary` may be a copy, for which the sweep has no scenario
-    if len(sweep.summaries) > 1 or summary.runs != 1:
+    summary = sweep._summaries[0]  # `sweep._summary` may be a copy, for which the sweep has no scenario
+    if len(sweep._summaries) > 1 or summary.runs != 1:
         return None
     try:
         run = sweep.result()
@@ -103,7 +103,7 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
 
 def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answer:
     """Return the table and the plot, followed by a folded section for each row."""
-    names = {summary: comparison.name(summary) for summary in sweep.summaries}
+    names = {summary: comparison.name(summary) for summary in sweep._summaries}
     worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
     rows = []
     for summary, name in names.items():
@@ -114,7 +114,7 @@ def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answ
     subject = list(answer.subject)
     blocks = list(answer.blocks)
     if len({summary.scenario for summary in names}) == 1:
-        subject += _faults(sweep.summaries)
+        subject += _faults(sweep._summaries)
         for block in _distributions(names):
             blocks.append(block if isinstance(block, Section) else _fold(block))
     else:
@@ -167,7 +167,7 @@ def _choose_trace_level(summary: Summary) -> str:
 
 
 def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:
-    """Name the faults, which a table of many runs does only if they led to an election or an outage."""
+    """Name the faults, which the table of many runs does not."""
     names = dict.fromkeys(row["name"] for summary in summaries for row in summary._faults)
     return [Paragraph(f"Faults: {'; '.join(names)}", minor=True)] if names else []
 
@@ -199,7 +199,7 @@ def _configuration(sweep: Sweep, summary: Summary, answer: Answer) -> Answer:
 
 
 def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
-    values = sweep.scenarios.get(summary)
+    values = sweep._scenarios.get(summary)
     if not values:
         return []
     written = yaml.safe_dump(dict(values), sort_keys=False, default_flow_style=None, allow_unicode=True)
@@ -214,51 +214,30 @@ def _with_replay(steps: Sequence[NextStep], command: str) -> list[NextStep]:
 
 
 def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
-    """Yield the CDFs of the rows of `by_fault`: one figure for each quantity, or in a comparison each row.
-
-    Failover times are folded away where they hardly differ from the election times.
-    """
-    figures, left_out = _group_curves(names)
-    is_failover_slow = any(map(has_slow_failover, names))
-    for title, curves in figures.items():
-        if all(observed.censored for row in curves.values() for observed in row.observations):
+    """Yield the CDF of each of `TIMES`. That of failover times is folded away if it adds little."""
+    shown = list(names)[:MAX_CURVES]
+    for metric in TIMES:
+        if not any(summary.runs > 1 and summary._read_values(metric) for summary in shown):
             continue
-        shown = dict([*curves.items()][:MAX_CURVES])
-        notes = [left_out[title, curve] for curve in shown if (title, curve) in left_out]
-        if len(curves) > MAX_CURVES:
-            title = f"{title} (the first {MAX_CURVES} of {len(curves):,})"
-        plot = _plot(title, plots.cdf(shown, "duration", notes=notes))
-        is_failover = any(row.metric == "failover_time" for row in curves.values())
-        if is_failover and not is_failover_slow:
-            yield _fold(plot)
-        else:
-            yield plot
-
-
-def _group_curves(
-    names: Mapping[Summary, str],
-) -> tuple[dict[str, dict[str, Distribution]], dict[tuple[str, str], str]]:
-    """Return the curves by the title of their figure and their name, and a note for any that lacks runs."""
-    figures: dict[str, dict[str, Distribution]] = {}
-    left_out = {}
-    for summary, name in names.items():
-        if summary.runs <= 1:
-            continue
-        total = format_count(summary.runs, "run")
-        for row in summary.by_fault:
-            title = f"{row.label}: {row.cause}" if name else row.label
-            title = title[:1].upper() + title[1:]
-            curve = name or row.cause
-            figures.setdefault(title, {})[curve] = row
-            if absent := summary.runs - row.runs:
-                note = f"{curve}: this did not occur in {absent:,} of {total}, which are left out"
-                left_out[title, curve] = note
-    return figures, left_out
+        curves = {}
+        notes = []
+        for summary in shown:
+            name = names[summary] or summary.protocol
+            curves[name] = summary.distribution(metric)
+            absent = summary.runs - curves[name].runs
+            if 0 < absent < summary.runs:
+                notes.append(f"{name}: left out {format_count(absent, 'run')} without such a leader change")
+        title = name_time(metric, shown).capitalize()
+        if len(names) > MAX_CURVES:
+            title = f"{title} (the first {MAX_CURVES} of {len(names):,})"
+        plot = _plot(title, plots.cdf(curves, "duration", notes=notes))
+        adds_little = metric == "failover_time" and not any(map(has_slow_failover, shown))
+        yield _fold(plot) if adds_little else plot
 
 
 def _results(run: Result) -> list[Block]:
     """Return the verdict and the main results of one of many runs."""
-    answer = run.summary._answer()
+    answer = run._summary._answer()
     assert answer.conclusion is not None  # every run has a verdict
     verdict = f"{answer.conclusion.label}: {answer.conclusion.sentences}"
     return [Paragraph(verdict), *answer.figures]

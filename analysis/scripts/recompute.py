@@ -16,14 +16,15 @@ import leadersim
 
 
 def compute_elections(timeline: pd.DataFrame) -> pd.DataFrame:
-    """Return one row per failure of a leader, with the time until its successor was elected.
+    """Return one row per failure or handover of a leader, with the time until its successor was elected.
 
-    The metric `election_time` is the longest of these times. Planned handovers do not count.
+    The metric `election_time` is the longest of these times.
     """
-    # The column `change` numbers the leader changes, and so pairs each failure with its election.
-    failed_at = timeline[timeline["event"] == "leader failed"].set_index("change")["start"]
+    # The column `change` numbers the leader changes, and so pairs each start with its election.
+    is_start = timeline["event"].isin(["leader failed", "handover began"])
+    failed_at = timeline[is_start].set_index("change")["start"]
     elected_at = timeline[timeline["event"] == "successor elected"].set_index("change")["start"]
-    elections = pd.DataFrame({"failed_at": failed_at, "elected_at": elected_at}).dropna(subset="failed_at")
+    elections = pd.DataFrame({"failed_at": failed_at, "elected_at": elected_at})
 
     # If the run ended first, we only know that the election took at least until then: its time is censored.
     # Dropping it would make a protocol that never recovers look fast.
@@ -68,7 +69,7 @@ def main(directory: str) -> None:
     timeline = result.timeline
 
     for title, table in (
-        ("Elections after the failure of a leader", compute_elections(timeline)),
+        ("Elections after a failure or a handover", compute_elections(timeline)),
         ("Split-brain incidents", compute_split_brain(timeline)),
     ):
         print(f"{title}: {len(table)}")

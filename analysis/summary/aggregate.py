@@ -40,15 +40,11 @@ class Aggregate:
     Attributes:
         checks: The checks on each subject, as `condense_checks` leaves them.
         findings: The findings, by their `subject_of`.
-        exact_values: For each entry of `expect:`, the values that the runs observed.
-        lower_bounds: Likewise, the values that were still growing when their runs ended.
     """
 
     def __init__(self) -> None:
         self.checks: dict[CheckSubject, list[CheckResult]] = {}
         self.findings: dict[Hashable, CountedFinding] = {}
-        self.exact_values: dict[CheckSubject, list[float]] = defaultdict(list)
-        self.lower_bounds: dict[CheckSubject, list[float]] = defaultdict(list)
 
 
 def aggregate_runs(runs: Iterable[Row]) -> Aggregate:
@@ -63,9 +59,6 @@ def aggregate_runs(runs: Iterable[Row]) -> Aggregate:
             result = check.subject, check.outcome
             checks[check.subject].append(check._replace(runs=0) if result in counted else check)
             counted.add(result)
-            if check.kind == "expect" and check.observed is not None:
-                values = aggregate.lower_bounds if check.is_lower_bound else aggregate.exact_values
-                values[check.subject].append(check.observed)
         # A bug in leadersim is more urgent than an exception in the user's code.
         is_our_bug = run["verdict"] == "crashed"
         for finding in findings_in(run):
@@ -88,8 +81,6 @@ def merge_aggregates(aggregates: Sequence[Aggregate]) -> Aggregate:
     for aggregate in aggregates:
         for subject, alike in aggregate.checks.items():
             checks[subject].extend(alike)
-            merged.exact_values[subject].extend(aggregate.exact_values.get(subject, ()))
-            merged.lower_bounds[subject].extend(aggregate.lower_bounds.get(subject, ()))
         for finding_subject, counted in aggregate.findings.items():
             findings[finding_subject].append(counted)
     merged.checks = {subject: condense_checks(alike) for subject, alike in checks.items()}

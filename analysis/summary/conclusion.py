@@ -87,13 +87,20 @@ def _is_problem(finding: Finding) -> bool:
 
 
 def mention_warnings(configurations: Sequence[Sequence[Finding]]) -> Iterator[str]:
-    """Yield a reference to the first warning among the findings of each configuration that passed."""
+    """Yield a reference to the warnings among the findings of each configuration that passed."""
     titles = []
     for findings in configurations:
         for finding in findings:
             is_told_elsewhere = _is_problem(finding) or finding.code in (*TABULATED, MODEL_LIMIT)
             if finding.is_serious and not is_told_elsewhere:
                 titles.append(finding.title)
-                break
-    for title in dict.fromkeys(titles):
-        yield f"See the warning about {title}."
+    distinct = list(dict.fromkeys(titles))
+    if distinct:
+        noun = "warnings" if len(distinct) > 1 else "warning"
+        yield f"See the {noun} about {join_words(distinct)}."
+
+
+def mention_unchecked_writes(passed: Sequence[Runs]) -> Iterator[str]:
+    """Yield that a pass says nothing about writes, if a replaced leader could have written."""
+    if any(runs.setting("acts_alone") and not runs.checks_writes for runs in passed):
+        yield "Writes were not checked, because there is no workload that writes."

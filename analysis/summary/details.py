@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
+from operator import itemgetter
 
 from analysis.checks import CheckResult
 from analysis.formatting import (
@@ -10,10 +11,15 @@ from analysis.formatting import (
     format_instant,
     format_value,
 )
+from analysis.grouping import group_by
 from analysis.measures.assumptions import bounds
+from analysis.measures.columns import AT_LEAST, time_of
+from analysis.measures.distribution import format_observed, longest_of
+from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS, Metrics, format_metric, list_headlines
 from analysis.render import LABELS, Block, Column, Section, Table
 from analysis.summary.expectations import format_worst
+from analysis.summary.figures import name_time
 from analysis.summary.runs import Runs
 from analysis.verdict import Verdict
 from protocols.api import SECOND
@@ -88,16 +94,17 @@ def _metrics_table(measured: Mapping[str, str], details: bool, with_definitions:
 def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:
     """Return the checks, the confidence intervals of the medians, and a line for each run."""
     medians = []
-    for row in runs.by_fault:
-        if (median := row.median) and median.low is not None and median.high is not None:
+    for metric in TIMES:
+        median = runs.distribution(metric).median
+        if median and median.low is not None and median.high is not None:
             times = (format_duration(time * SECOND) for time in (median.value, median.low, median.high))
-            medians.append([f"{row.label}: {row.cause}", *times])
+            medians.append([name_time(metric, [runs]), *times])
     longest = runs.distribution("longest_outage")
     by_run = [
         [
             str(run["seed"]),
             LABELS[run["verdict"]],
-            longest.format(next(iter(longest.by_seed.get(run["seed"], ())), None)),
+            longest.format(longest.by_seed.get(run["seed"])),
             run["reason"],
         ]
         for run in runs._tables.select("runs", "seed", "verdict", "reason")
@@ -106,9 +113,23 @@ def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:
     tables = {
         "Checks, each in its worst run": _tabulate_checks(checks),
         "Medians and their 95% confidence intervals": Table([Column(), *limits], medians),
+        "Elections by their likely cause": _tabulate_causes(runs),
         "Each run": Table(
             [Column("seed", "number"), Column("verdict"), Column("longest outage", "number"), Column()],
             by_run,
         ),
     }
     return [Section(title, [table], folded=True) for title, table in tables.items() if table.rows]
+
+
+def _tabulate_causes(runs: Runs) -> Table:
+    """Return how many elections each cause had. A cause may be a guess, so no result depends on it."""
+    changes = runs._tables.select("leader_changes", "cause", "election_time", "election_time" + AT_LEAST)
+    rows = []
+    for cause, alike in group_by(changes, itemgetter("cause")).items():
+        times = [time_of(change, "election_time") for change in alike]
+        shortest = format_observed(min(times))
+        longest = format_observed(longest_of(times))
+        rows.append([cause, f"{len(times):,}", shortest, longest])
+    numbers = [Column(title, "number") for title in ("elections", "shortest", "longest")]
+    return Table([Column("cause"), *numbers], rows)

@@ -287,9 +287,9 @@ def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, br
     if change.cause == "unknown":
         effects.append("cause unknown")
     weight = change.to_ns - change.from_ns if change.recovered else inf
+    if _counts_from_last_contact(change):  # nothing happened at the onset that a reader could observe
+        return Event(change.lost_ns, f"{old} lost its leadership", tuple(effects), weight)
     what = f"the replacement of the leader {old} began"  # it may still lead for a long time
-    if _counts_from_last_contact(change):
-        what = f"last contact with the leader {old}"
     return Event(change.onset_ns, what, tuple(effects), weight)
 
 

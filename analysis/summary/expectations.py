@@ -6,14 +6,13 @@ from collections.abc import Sequence
 
 from analysis.checks import CheckResult
 from analysis.findings import format_observation
-from analysis.measures.distribution import find_quantile
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.render import Column, Table
 from analysis.summary.runs import Runs
 from sim.trace.expectation import split_percentile
 
-_TITLES = ("observed", "median run", "worst run", "affected runs")
+_TITLES = ("observed", "worst run", "affected runs")
 _OUTCOMES = {"ok": "ok", "failed": "FAILED", "unknown": "UNKNOWN"}
 
 
@@ -35,7 +34,6 @@ def _list_figures(check: CheckResult, runs: Runs) -> dict[str, str]:
     if runs.runs == 1 or split_percentile(check.name, METRICS)[1]:  # there is only one value
         return {"observed": format_worst(check)}
     return {
-        "median run": _format_median(check, runs),
         "worst run": format_worst(check),
         "affected runs": format_breaches(check, runs),
     }
@@ -52,13 +50,3 @@ def format_breaches(check: CheckResult, runs: Runs) -> str:
     if check.outcome == "ok" or check.seed is None:
         return ""
     return f"{check.runs:,}/{runs.runs:,}"
-
-
-def _format_median(check: CheckResult, runs: Runs) -> str:
-    """Return the median of what a check observed in each run."""
-    exact = runs._aggregate.exact_values.get(check.subject, ())
-    lower_bounds = runs._aggregate.lower_bounds.get(check.subject, ())
-    if not exact and not lower_bounds:
-        return "-"
-    median = find_quantile(exact, lower_bounds, 0.5)
-    return format_worst(check._replace(observed=median.value, is_lower_bound=median.censored))

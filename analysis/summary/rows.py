@@ -5,6 +5,7 @@ from __future__ import annotations
 import json
 from collections.abc import Callable, Iterable, Sequence
 from functools import cache, lru_cache
+from operator import attrgetter
 
 from analysis.checks import EXCEPTION, CheckResult, verdict_of
 from analysis.findings import explain_check, find_main_reason, findings_of
@@ -59,6 +60,9 @@ def rows_of(
         "period": facts.availability.period_ns / 1e9,
         "startup_delay": measure_delay_s(facts),
     }
+    longest = max(facts.leader_changes, key=attrgetter("election"), default=None)
+    run["election_blocked_time"] = longest.blocked_ns / 1e9 if longest else 0.0
+    run["was_reelected"] = bool(longest and longest.new and longest.new.node == longest.old.node)
     parts = [part for outage in facts.outages for part in outage.parts]
     for reason in OutageReason:
         run[reason.column] = sum(part_ns for each, part_ns in parts if each is reason) / 1e9

@@ -2,27 +2,19 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import replace
-from itertools import compress, product
+from collections.abc import Iterator, Sequence
+from itertools import compress
 from typing import Any, Self
 
 from analysis.confidence import Estimate, mean
 from analysis.findings import ANOMALY_CODES
-from analysis.grouping import group_by
 from analysis.measures.columns import (
     AT_LEAST,
-    TIMING_COLUMNS,
-    Line,
     Row,
     Rows,
-    add_times,
-    cause_of,
-    line_of,
     stored_columns,
-    times_of,
 )
-from analysis.measures.distribution import Distribution, Observed, largest
+from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS
 from analysis.render.catalogue import catalogue
@@ -35,20 +27,11 @@ from sim.trace.expectation import VIOLATION_PREFIX
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
 _COLUMNS = stored_columns("runs")
-_REPAIRS = ("heal", "restart")
-_OUTAGES: dict[int | str, str] = {"none": "outage_without_fault", "unknown": "outage_of_unknown_cause"}
 
 
 def anomaly_title(metric: str) -> str:
     """Return what one of `ANOMALY_CODES` counts, such as "stale writes"."""
     return catalogue()[ANOMALY_CODES[metric]].title
-
-
-def line_title(cause: str, blocked: bool, from_last_contact: bool) -> str:
-    """Return the name of a line of leader changes with one cause."""
-    if from_last_contact:
-        cause = f"{cause}, from last contact"
-    return f"{cause}, blocked" if blocked else cause
 
 
 def _require_column(name: str) -> None:
@@ -65,17 +48,6 @@ def _require_column(name: str) -> None:
         f"a summary has no metric {name!r}; `leadersim show metrics` lists the names. "
         "For your own measures, use the DataFrame `Sweep.runs`"
     )
-
-
-def _title_lines(
-    cause: int | str, name: str, times: Mapping[Line, Sequence[Distribution]]
-) -> Iterator[Distribution]:
-    """Yield the times of the leader changes with one cause, each with the title of its line."""
-    fault = cause if isinstance(cause, int) else None
-    for blocked, indirect in product((False, True), (False, True)):
-        title = line_title(name, blocked, indirect and fault is not None)
-        for line in times.get((cause, blocked, indirect), ()):
-            yield replace(line, fault=fault, cause=title, blocked=blocked, from_last_contact=indirect)
 
 
 class Runs:
@@ -237,10 +209,6 @@ class Runs:
     def mean(self, metric: str) -> Estimate | None:
         """Return the mean of a metric with its 95 % confidence interval. The interval needs 100 runs.
 
-        Each run is one observation. If a run had several elections, its `election_time` is the longest of
-        them, so this is the mean of those longest times. The same goes for `failover_time` and
-        `handover_time`. To average over all leader changes instead, use the DataFrame `Sweep.leader_changes`.
-
         The result is None if no run measured the metric, or if any run ended too early to give more than a
         lower bound.
 
@@ -255,10 +223,6 @@ class Runs:
     def distribution(self, metric: str, label: str = "", affected: bool = False) -> Distribution:
         """Return the distribution of a metric over the runs, including values that are only lower bounds.
 
-        For `election_time`, `failover_time` and `handover_time`, each leader change is one observation. The
-        changes are grouped by the fault that caused them, and this returns the group with the highest median.
-        Use `by_fault` to get all the groups.
-
         Args:
             metric: The name of a metric.
             label: The label of the distribution. The default is the name of the metric.
@@ -270,16 +234,9 @@ class Runs:
                 f"the column {metric!r} is not a metric, so a summary has no distribution or percentile of "
                 "it; read it with `values`"
             )
-        if metric in TIMES:
-            slowest = max(
-                self.times(metric), key=lambda row: row.percentile("p50") or Observed(0), default=None
-            )
-            if slowest is None:
-                return Distribution(label or metric, "seconds", metric=metric, name=metric)
-            return replace(slowest, label=label or slowest.label)
         values = self.above_zero(metric) if affected else self._read_values(metric)
-        by_seed = {seed: [Observed(value)] for seed, value in values.items()}
-        by_seed |= {seed: [Observed(v, True)] for seed, v in self.lower_bounds(metric).items()}
+        by_seed = {seed: Observed(value) for seed, value in values.items()}
+        by_seed |= {seed: Observed(v, True) for seed, v in self.lower_bounds(metric).items()}
         return Distribution(label or metric, METRICS[metric].unit, by_seed, name=metric)
 
     def percentile(self, metric: str, name: str) -> Observed | None:
@@ -288,10 +245,6 @@ class Runs:
         The result has the attributes `value` and `censored`, which is true if the value is only a lower
         bound. The value is always one that was observed (the nearest rank). It can therefore differ from the
         result of pandas, which interpolates by default.
-
-        For `election_time`, `failover_time` and `handover_time`, each leader change is one observation. The
-        percentile is computed separately for each fault, and the largest is returned. For other metrics, each
-        run is one observation.
 
         An entry of `expect:` for the same percentile can be stricter than this method, for three reasons.
         The expectation does not trust the median of fewer than five runs. It also counts the time for which
@@ -306,97 +259,12 @@ class Runs:
         Raises:
             UserError: There is no metric or percentile of that name.
         """
-        return largest(self._lines_of(metric), name)
-
-    def _lines_of(self, metric: str) -> list[Distribution]:
-        return self.times(metric) if metric in TIMES else [self.distribution(metric)]
-
-    def typical(self, metric: str) -> Observed | None:
-        """Return the typical duration of a leader change, or None if there was no leader change.
-
-        Leader changes are grouped by their cause, and this is the median of the slowest group. A cause is
-        left out if it occurs in fewer than half as many runs as the most common one. `percentile` includes
-        such rare causes, so a single unusual run can determine its value.
-
-        Args:
-            metric: "election_time", "failover_time" or "handover_time".
-        """
-        return largest(self.frequent(metric), "p50")
-
-    def frequent(self, metric: str) -> list[Distribution]:
-        """Return the durations of leader changes as one distribution per cause, leaving out rare causes.
-
-        See `typical` for when a cause counts as rare.
-
-        Args:
-            metric: "election_time", "failover_time" or "handover_time".
-        """
-        most = max((row.runs for row in self.times(metric)), default=0)
-        return [row for row in self.times(metric) if 2 * row.runs >= most]
-
-    def times(self, metric: str) -> list[Distribution]:
-        """Return the election, failover or handover times, as one distribution for each cause.
-
-        Args:
-            metric: "election_time", "failover_time" or "handover_time".
-        """
-        if metric not in TIMES:
-            raise UserError(
-                f"{metric!r} is not the duration of a leader change; choose from {', '.join(TIMES)}"
-            )
-        return [row for row in self.by_fault if row.metric == metric]
+        return self.distribution(metric).percentile(name)
 
     @property
     def runs_with_election_time(self) -> int:
         """The number of runs that had a leader change whose election could be timed."""
-        return len({seed for row in self.times("election_time") for seed in row.by_seed})
-
-    @property
-    @cached_until_add
-    def by_fault(self) -> list[Distribution]:
-        """How long leader changes and outages took, grouped by the fault that caused them.
-
-        Each fault has distributions of its election times and its failover or handover times. If the fault
-        also caused outages without a leader change, their durations form a further distribution.
-        """
-        causes: dict[int | str, str] = {index: row["name"] for index, row in self._faults_that_hit}
-        causes |= {"none": "without a fault", "unknown": "no single known cause"}
-        times = self._collect_times()
-        outages = self._collect_outages(causes)
-        lines: list[Distribution] = []
-        for cause, name in causes.items():
-            lines += _title_lines(cause, name, times)
-            lines.append(outages[cause])
-        return [line for line in lines if line.runs]
-
-    def _collect_times(self) -> dict[Line, list[Distribution]]:
-        """Return the distribution of each of `TIMES` for each line of leader changes."""
-        times: dict[Line, list[Distribution]] = {}
-        for chunk in self._tables.chunks:  # the rows of all chunks together might not fit in memory
-            by_line = group_by(chunk.select("leader_changes", *TIMING_COLUMNS), line_of)
-            for line, changes in by_line.items():
-                if line not in times:
-                    times[line] = [times_of([], metric) for metric in TIMES]
-                for distribution in times[line]:
-                    add_times(distribution, changes)
-        return times
-
-    def _collect_outages(self, causes: Mapping[int | str, str]) -> dict[int | str, Distribution]:
-        """Return the durations of the outages without a leader change, for each of these named causes."""
-        outages = {}
-        for cause, name in causes.items():
-            outages[cause] = Distribution(
-                "outages that no failover explains",
-                "seconds",
-                fault=cause if isinstance(cause, int) else None,
-                cause=name,
-                name=_OUTAGES.get(cause, "outage"),
-            )
-        columns = "seed", "fault", "cause", "leader_change", "length", "recovered"
-        for row in self._tables.select("outages", *columns):
-            if not row["leader_change"] and cause_of(row) in outages:
-                outages[cause_of(row)].add(row["seed"], Observed(row["length"], not row["recovered"]))
-        return outages
+        return self.distribution("election_time").runs
 
     @property
     @cached_until_add
@@ -412,23 +280,14 @@ class Runs:
         return sorted({row["fault"]: row for row in self._faults if row["hits"]}.items())
 
     @property
-    def faults_without_election(self) -> list[str]:
-        """The names of the faults that hit a node, but are not known to have caused a leader change."""
-        timed = {row.fault for row in self.by_fault if row.metric}
-        return [
-            row["name"]
-            for index, row in self._faults_that_hit
-            if index not in timed and row["category"] not in _REPAIRS
-        ]
-
-    @property
     def distributions(self) -> list[Distribution]:
         """All the distributions that this summary reports.
 
-        The list starts with `by_fault`, continues with the time in split brain and the downtime, and ends
-        with `client_distributions`.
+        The list has the election and failover times, the time in split brain, the downtime, and the
+        `client_distributions`.
         """
-        rows = [*self.by_fault, self.distribution("split_brain_time", "split brain", affected=True)]
+        rows = [self.distribution(metric, metric.replace("_", " ")) for metric in TIMES]
+        rows.append(self.distribution("split_brain_time", "split brain", affected=True))
         others = [self.distribution("downtime", "downtime"), *self.client_distributions]
         return rows + [row for row in others if row.runs]
 

@@ -7,10 +7,10 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.removed import explain_missing_attributes
 from analysis.render import Answer, Displayable, Finding, html, markdown
 from analysis.replay_command import ReplayCommand
 from analysis.result import Result
-from analysis.summary.summary import Summary
 from analysis.sweep import gather
 from analysis.verdict import HasVerdict
 from leadersim._arguments import Overrides, Source, checked
@@ -92,7 +92,7 @@ def explain(
     Example:
         >>> import leadersim
         >>> explanation = leadersim.explain({"duration": "1s", "protocol": "raft"})
-        >>> explanation.finding, explanation.summary.status
+        >>> explanation.finding, explanation.status
         (None, 'pass')
     """
     loaded = load(scenario, overrides, protocol, trusted=trusted)
@@ -163,7 +163,7 @@ def _ended_by(
 ) -> tuple[Result, Finding, FailureSignature]:
     """Return a run up to its exception. If a bug came before the exception, that is explained."""
     incident = Result(**vars(full_trace(case, exception)), expect=scenario.expect, scenario=scenario)
-    raised = next((f for f in incident.summary.findings if f.metric == VIOLATION_PREFIX + EXCEPTION), None)
+    raised = next((f for f in incident.findings if f.metric == VIOLATION_PREFIX + EXCEPTION), None)
     if raised is None:
         raise not_deterministic(scenario.protocol.name, case["seed"])
     first = finding_to_explain(incident)
@@ -176,6 +176,9 @@ def _check_determinism(case: Case, signature: FailureSignature | None) -> None:
     """Raise UserError if two runs of a test case differ. An explanation would then mix different runs."""
     loops = signature is not None and signature.loops
     attempt_twice(from_dict(case), case["seed"], EVENTS_MAX, loops=loops, ignore=tuple(PROPERTIES))
+
+
+_REMOVED = {"summary": "Use `incident`, which is the `Result` of the run that is explained."}
 
 
 @dataclass(frozen=True, repr=False, eq=False)
@@ -194,10 +197,8 @@ class Explanation(HasVerdict, Displayable):
     incident: Result
     _explained: Explained | None
 
-    @property
-    def summary(self) -> Summary:
-        """The summary of the run that is explained."""
-        return self.incident.summary
+    if not TYPE_CHECKING:  # a type checker that saw `__getattr__` would accept any name
+        __getattr__ = explain_missing_attributes(_REMOVED)
 
     @property
     def status(self) -> str:
@@ -258,8 +259,8 @@ class Explanation(HasVerdict, Displayable):
         values: dict[str, Any] = {"finding": None, "faults": [], "mitigations": []}
         if self._explained is not None:
             values = self._explained.as_dict()
-        answer = replace(self._answer(), findings=self.summary.findings)
-        return {"summary": self.summary.as_dict(), **values, **answer.as_dict()}
+        answer = replace(self._answer(), findings=self.incident.findings)
+        return {"summary": self.incident._summary.as_dict(), **values, **answer.as_dict()}
 
     def write(self, path: Path | str) -> None:
         """Save the explanation as a document, or save a copy of the scenario without the irrelevant faults.

@@ -174,7 +174,7 @@ def finding_to_explain(result: Result) -> Finding | None:
 
     Findings that only say that the run tested too little have no cause to look for, and are passed over.
     """
-    summary = result.summary
+    summary = result._summary
     facts = result.metrics.facts
     for finding in filter(None, (summary._main_finding, *summary.findings)):
         if finding.code == "fenced-split-brain" and facts.is_split_only_on_waking:

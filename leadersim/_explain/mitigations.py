@@ -219,7 +219,7 @@ def measure_costs(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
         after = run(changed, seed=scenario.seed)
     except Exception:  # the protocol raises, so there is no whole run to compare with
         return mitigation
-    remaining = tuple(finding.title for finding in after.summary.findings if finding.verdict == "fail")
+    remaining = tuple(finding.title for finding in after.findings if finding.verdict == "fail")
     cost = mitigation.cost
     before_s = before.metrics["downtime"] or 0
     after_s = after.metrics["downtime"] or 0
@@ -598,7 +598,7 @@ def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
 def list_findings_without_allowances(result: Result) -> list[Finding]:
     """Return the findings that a run would have without `>= 0`, which hides what the run left unknown."""
     limits = [condition for condition in result.expect or () if not condition.allows_any]
-    return replace(result, expect=limits).summary.findings
+    return replace(result, expect=limits).findings
 
 
 def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:

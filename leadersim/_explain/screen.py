@@ -152,7 +152,7 @@ def _step_as_dict(step: ChainStep) -> dict[str, object]:
 
 def nothing_to_explain(incident: Result) -> Answer:
     """Return the answer for a run without an outage or a finding that has a cause."""
-    own = incident.summary._answer()
+    own = incident._summary._answer()
     conclusion = Conclusion(
         "inconclusive", "NOTHING TO EXPLAIN", "This run had no outage, and no check has failed."
     )
@@ -161,7 +161,7 @@ def nothing_to_explain(incident: Result) -> Answer:
 
 def answer(incident: Result, explained: Explained, verbose: bool = False) -> Answer:
     """Return the answer for a run that has something to explain. `verbose` adds the raw steps."""
-    own = incident.summary._answer()
+    own = incident._summary._answer()
     happened = Section("What happened", list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(incident, explained)]
     others = [f for f in own.findings if f != explained.finding and f.code not in WEAK_SCENARIO]
@@ -185,7 +185,7 @@ def for_page(incident: Result, explained: Explained) -> IncidentAnalysis:
     if diagnosis.is_tentative:
         causes.append(_too_few(diagnosis))
     if explained.blame not in (None, Blame.ASSUMPTION):  # a fault beyond the assumptions is the usual case
-        causes.append(_BLAMES[explained.blame].format(protocol=incident.summary.protocol))
+        causes.append(_BLAMES[explained.blame].format(protocol=incident._summary.protocol))
     details = []
     if story.traced is not None:
         raw: list[Block] = [_chain(incident, story.steps), Lanes(story.traced)]
@@ -454,7 +454,7 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
     blocks += _list_failed_attempts(diagnosis)
     remarks = dict.fromkeys(change.remark for change in diagnosis.tried if change.remark)
     blocks += map(Paragraph, remarks)
-    if diagnosis.signature.needs_unfenced and not incident.summary.checks_writes:
+    if diagnosis.signature.needs_unfenced and not incident._summary.checks_writes:
         text = (
             "Fencing protects the data while two leaders overlap, but nothing writes data in this "
             "scenario. To try fencing, add `workload: {name: external-store, fenced: true}`."
@@ -476,7 +476,7 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
 def _conclusion(incident: Result, explained: Explained) -> Conclusion:
     """Return a paragraph that can stand alone, at the top of a page or in a post-mortem."""
     diagnosis = explained.diagnosis
-    summary = incident.summary
+    summary = incident._summary
     names = []
     for number, fault in enumerate(diagnosis.faults, 1):
         place = fault.setting or f"fault {number}"

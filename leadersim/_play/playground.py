@@ -263,13 +263,13 @@ class Playground:
         result = self._run(setup)
         return {
             **build_drawing(result.metrics),
-            "answer": _shown(result.summary._answer()),
-            "outcome": _outcome(result.summary),
+            "answer": _shown(result._summary._answer()),
+            "outcome": _outcome(result._summary),
         }
 
     def glance(self, setup: Setup) -> dict[str, Any]:
         """Run a setup, and return only the `outcome` of `draw`."""
-        return _outcome(self._run(setup).summary)
+        return _outcome(self._run(setup)._summary)
 
     def compare(self, count: int) -> dict[str, object] | None:
         """Make the first `count` runs of the lesson's table, and return the table once a seed is complete.

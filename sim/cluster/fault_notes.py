@@ -21,11 +21,17 @@ _HANDOVER_SETTINGS = ("release_on_cancel", "release_on_stop", "close_on_stop", "
 
 
 def find_notes(
-    scenario: Scenario, start: RunStarted, fault: Fault, targets: Set[str], has_stale_writes: bool
+    scenario: Scenario,
+    start: RunStarted,
+    fault: Fault,
+    targets: Set[str],
+    has_stale_writes: bool,
+    limitations: Set[str],
 ) -> Iterator[str]:
     """Yield a clause for each way in which a fault that has struck did less than its name suggests.
 
-    `targets` tells what the nodes that it hit were at that time; see `sim.accuracy.Target`.
+    `targets` tells what the nodes that it hit were at that time; see `sim.accuracy.Target`. `limitations`
+    names the known limitations that the run has met, whose warnings need no repetition.
     """
     if start.resources and not start.fenced and not has_stale_writes:
         yield from _late_writes(fault, targets)
@@ -58,7 +64,8 @@ def find_notes(
                 "c2]]`"
             )
         case DiskFault() if fault.disk.delays_writes and "contender" in targets:
-            yield from _idle_disks(scenario.protocol.spec, start, targets)
+            if "idle-disk" not in limitations:
+                yield from _idle_disks(scenario.protocol.spec, start, targets)
 
 
 def _late_writes(fault: Fault, targets: Set[str]) -> Iterator[str]:

@@ -94,14 +94,17 @@ def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
     for limitation in accuracy.list_limitations(topology.protocol.deviations_of):
         if limitation.when is not None and run.meets(limitation.when):
             hides = None if limitation.name in scenario.accept else limitation.hides
-            met.setdefault(limitation.name, MetLimitation(limitation.name, limitation.warning, hides))
+            remedy = None if limitation.remedy is None else tuple(limitation.remedy.items())
+            met.setdefault(limitation.name, MetLimitation(limitation.name, limitation.warning, hides, remedy))
     judged = records if topology.group.resources else ()  # only a store judges writes
     has_stale_writes = any(type(record) is WriteReachedStore and record.is_stale for record in judged)
     start = get_start(records)
     notes: list[str] = []
     for disturbance in run.disturbances:
         if disturbance.fault is not None:
-            notes += find_notes(scenario, start, disturbance.fault, disturbance.targets, has_stale_writes)
+            notes += find_notes(
+                scenario, start, disturbance.fault, disturbance.targets, has_stale_writes, met.keys()
+            )
     return replace(
         end, deviations=tuple(met.values()), accepted=scenario.accept, notes=tuple(dict.fromkeys(notes))
     )

@@ -20,11 +20,12 @@ from sim.syntax.quantities import Syntax, describe
 from sim.syntax.vocabulary import find_meant
 from sim.trace.expectation import (
     HIGHER_IS_BETTER,
-    PERCENTILES,
+    PERCENTILE,
     VIOLATION_PREFIX,
     Expectation,
     MetricInfo,
     MetricUnit,
+    explain_removed_metric,
     split_percentile,
 )
 
@@ -199,10 +200,15 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
     if metric in metrics:
         return metric, percentile
     base, _, suffix = name.rpartition(".")
-    if base in metrics and suffix in PERCENTILES:
+    if base in metrics and PERCENTILE.fullmatch(suffix):
         raise ValueError(f"'{base}' is a detailed metric, and only the main metrics have percentiles")
+    if base in metrics and suffix in ("max", "min"):
+        text = f"'.{suffix}' is not needed, since a condition on '{base}' already applies to the worst run"
+        raise WrongKey(f"{text}; did you mean '{base}'?", base)
     if base in metrics and re.fullmatch(r"p\d+|median|mean", suffix):
-        raise ValueError(f"unknown percentile '{suffix}'; choose from {', '.join(PERCENTILES)}")
+        raise ValueError(f"unknown percentile '{suffix}'; choose one from p50 (the median) to p99")
+    if advice := explain_removed_metric(name):
+        raise BadKey(advice)
     if name in PROPERTIES:
         raise ValueError(f"'{name}' is a property; did you mean '{VIOLATION_PREFIX}{name}'?")
     if meant := _guess_metric(name, metrics):
@@ -237,7 +243,8 @@ def _guess_statistic(name: str, metrics: Mapping[str, MetricInfo]) -> str:
     metric = find_meant("_".join(other_words), main)
     if not metric:
         return ""
-    return ".".join((metric, *statistics))
+    percentiles = [word for word in statistics if word != "max"]  # the plain metric is the worst run's
+    return ".".join((metric, *percentiles))
 
 
 def _guess_anomaly(name: str, metrics: Mapping[str, MetricInfo]) -> str:
@@ -287,7 +294,7 @@ def build_expect_schema(metrics: Mapping[str, MetricInfo]) -> dict[str, object]:
     by_metric = {
         "type": "object",
         "properties": properties,
-        "patternProperties": {f"^{_VIOLATION}$": condition, rf"\.({'|'.join(PERCENTILES)})$": condition},
+        "patternProperties": {f"^{_VIOLATION}$": condition, rf"\.{PERCENTILE.pattern}$": condition},
         "additionalProperties": False,
     }
     return {"anyOf": [{"const": SAFETY}, by_metric, _PRECONDITIONS_SCHEMA]}

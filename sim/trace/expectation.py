@@ -7,6 +7,7 @@ from __future__ import annotations
 
 import math
 import operator
+import re
 from collections.abc import Callable, Iterable, Mapping
 from dataclasses import dataclass, field
 from typing import Literal
@@ -14,10 +15,21 @@ from typing import Literal
 VIOLATION_PREFIX = "violations."
 """The metric `violations.<property>` counts the violations of any one property."""
 PERCENTILES = {"p50": (0.5, 1), "p90": (0.9, 30), "p99": (0.99, 300), "max": (1.0, 1)}
-"""The suffixes that name a percentile, each with its probability and the runs that it takes to show it."""
+"""The percentiles in tables, each with its probability and the runs that it takes to show it."""
+PERCENTILE = re.compile("p[5-9][0-9]")
+"""The suffix of an expectation on a percentile. One without a suffix applies to the worst run."""
 _RUNS_FOR_A_MEDIAN = 5
-HIGHER_IS_BETTER = ("availability", "one_leader_share", "operations", "operations.ok", "accepted_writes")
+HIGHER_IS_BETTER = ("availability", "operations", "operations.ok", "accepted_writes")
 MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
+
+_REMOVED_METRICS = {
+    "no_leader_share": "use 'availability' or 'downtime' instead",
+    "one_leader_share": "use 'availability' together with 'split_brain_share' instead",
+    "gaps.effective": "use 'outages', 'longest_outage' or 'downtime' instead",
+    "operations.attempts": "use 'operations' instead, or in Python `result.tally.attempts`",
+    "latency.longest": "use 'latency.p99' or 'longest_outage' instead",
+    "disk_syncs": "in Python, use `result.costs.fsyncs` instead",
+}
 
 OPERATORS: dict[str, Callable[[float, float], bool]] = {
     "==": operator.eq,
@@ -44,7 +56,7 @@ class Expectation:
     """A comparison such as `failover_time < 1.0`, with `value` in the metric's unit.
 
     `text` is the comparison as the user wrote it ("< 1s"), and `line` its line in the file, or 0. With
-    a `percentile`, a key of `PERCENTILES`, it applies to all runs together and not to each one.
+    a `percentile`, such as "p95", it applies to all runs together and not to each one.
     """
 
     metric: str
@@ -89,32 +101,48 @@ class Expectation:
 def split_percentile(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]:
     """Return the metric and the percentile in a name. The percentile is "" if the name has none.
 
-    The names of details may themselves end in `.p99` or `.max`, so only main metrics take one.
+    The names of details may themselves end in `.p99`, so only main metrics take one.
 
     >>> metrics = {"failover_time": MetricInfo("seconds", "")}
     >>> split_percentile("failover_time.p99", metrics), split_percentile("latency.p99", metrics)
     (('failover_time', 'p99'), ('latency.p99', ''))
     """
     metric, _, suffix = name.rpartition(".")
-    if suffix in PERCENTILES and metric in metrics and metrics[metric].is_main:
+    if PERCENTILE.fullmatch(suffix) and metric in metrics and metrics[metric].is_main:
         return metric, suffix
     return name, ""
+
+
+def explain_removed_metric(name: str) -> str:
+    """Return what to write instead of a metric that version 7.0 removed, or "" for any other name.
+
+    >>> explain_removed_metric("no_leader_share.p99")
+    "the metric 'no_leader_share' was removed in version 7.0; use 'availability' or 'downtime' instead"
+    """
+    for removed, advice in _REMOVED_METRICS.items():
+        if name == removed or name.startswith(f"{removed}."):
+            return f"the metric '{removed}' was removed in version 7.0; {advice}"
+    return ""
 
 
 def count_runs_needed(percentile: str) -> int:
     """Return how many runs it takes to check an expectation on a percentile.
 
     The chance that all runs stay below the true percentile must be under 5%. That takes about 30 runs for a
-    p90 and 300 for a p99. A median takes five, because 0.5 ** 5 is 3%. Screens still show the median of
-    fewer runs, but it does not decide a verdict.
+    p90, 60 for a p95 and 300 for a p99. A median takes five, because 0.5 ** 5 is 3%. Screens still show
+    the median of fewer runs, but it does not decide a verdict.
 
-    >>> count_runs_needed("p50"), count_runs_needed("p90"), count_runs_needed("max")
-    (5, 30, 1)
+    >>> count_runs_needed("p50"), count_runs_needed("p90"), count_runs_needed("p95")
+    (5, 30, 60)
     """
     if percentile == "p50":
         return _RUNS_FOR_A_MEDIAN
-    _, needed = PERCENTILES[percentile]
-    return needed
+    return round(3 / (1 - probability_of(percentile)))
+
+
+def probability_of(percentile: str) -> float:
+    """Return the fraction of runs that a percentile covers, such as 0.95 for "p95"."""
+    return int(percentile[1:]) / 100
 
 
 def default_runs(percentiles: Iterable[str]) -> int:

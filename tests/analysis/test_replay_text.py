@@ -20,7 +20,7 @@ def test_a_result_passes_the_text_to_its_summary() -> None:
     result = replace(leadersim.run("leader-crash-stop"), replay="./simulate")
 
     assert result.replay == "./simulate"
-    assert result.summary.replay(result.seed) == "./simulate"
+    assert result._summary.replay(result.seed) == "./simulate"
 
 
 @pytest.mark.slow

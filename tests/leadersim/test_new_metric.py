@@ -29,9 +29,9 @@ from leadersim._cli import status
 def table(summary):
     return summary.as_dict()["text"]["figures"][0]
 
-assert table(leadersim.run("own.yaml").summary)["rows"][-1] == ["length", "2.0 s"]
-assert table(leadersim.sweep("own.yaml", seeds=2, jobs=1).summary)["rows"][-1][:2] == ["length", "2/2"]
-compared = table(leadersim.compare("own.yaml", ["raft", "bully"], seeds=2, jobs=1).summary)
+assert table(leadersim.run("own.yaml")._summary)["rows"][-1] == ["length", "2.0 s"]
+assert table(leadersim.sweep("own.yaml", seeds=2, jobs=1)._summary)["rows"][-1][:2] == ["length", "2/2"]
+compared = table(leadersim.compare("own.yaml", ["raft", "bully"], seeds=2, jobs=1)._summary)
 assert [row[compared["columns"].index("mean length")] for row in compared["rows"]] == ["2.0 s", "2.0 s"]
 
 assert status(["show", "metrics"]) == 0

@@ -63,7 +63,7 @@ def test_a_directory_has_the_summary_that_was_printed(
     (tmp_path / "a.yaml").write_text(leadersim.load(SCENARIO).to_yaml())
     options = ["--seeds", "5", "--jobs", "1", "--json", "--out", str(tmp_path / "out")]
     status([*command, str(tmp_path / "a.yaml"), *options])
-    printed, summary = json.loads(capsys.readouterr().out), read(tmp_path / "out").summary
+    printed, summary = json.loads(capsys.readouterr().out), read(tmp_path / "out")._summary
     expected = printed["configurations"][0] if command == ["run"] else printed
 
     assert json.loads(json.dumps(summary.as_dict())).items() <= expected.items()
@@ -74,9 +74,9 @@ def test_single_results_have_the_summary_of_their_sweep(saved: Path, tmp_path: P
     for seed in range(3):
         leadersim.run(SCENARIO, seed=seed).write(tmp_path / "runs" / str(seed))
 
-    gathered, swept = (read(folder).summary.as_dict() for folder in (tmp_path / "runs", saved))
+    gathered, swept = (read(folder)._summary.as_dict() for folder in (tmp_path / "runs", saved))
     assert gathered["text"] == swept["text"]
-    assert read(tmp_path / "runs").summary.status == "fail"
+    assert read(tmp_path / "runs").status == "fail"
 
 
 def test_results_with_other_settings_are_not_pooled() -> None:
@@ -134,7 +134,7 @@ def test_an_interrupted_comparison_does_not_pass(tmp_path: Path) -> None:
         part.unlink()
 
     assert "NOT FINISHED  Only 2 of 4 planned runs" in str(read(tmp_path))
-    assert isinstance(read(tmp_path).summary, leadersim.Summary)
+    assert isinstance(read(tmp_path)._summary, leadersim.Summary)
 
 
 @pytest.mark.parametrize("name", sorted({*plots.__all__} - {"save"}))

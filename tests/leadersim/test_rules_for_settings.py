@@ -78,7 +78,7 @@ def test_a_search_without_time_finds_the_longer_lease_and_names_the_rest() -> No
         "faults": [{"at": "20s", "freeze": "leader", "for": "25s"}],
     }
     incident = leadersim.run(case)
-    signature = signature_of(incident, incident.summary.findings[0])
+    signature = signature_of(incident, incident.findings[0])
     diagnosis = diagnose(case, signature, budget_s=0.01)
     (longer,) = diagnosis.stopgaps
 

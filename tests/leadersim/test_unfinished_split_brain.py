@@ -21,7 +21,7 @@ def file(tmp_path: Path) -> Path:
 
 
 def test_an_unfinished_split_brain_has_no_mean(file: Path) -> None:
-    assert leadersim.run(file).summary.mean("split_brain_time") is None
+    assert leadersim.run(file)._summary.mean("split_brain_time") is None
 
 
 def test_the_list_of_metrics_has_a_lower_bound(file: Path) -> None:
@@ -43,4 +43,4 @@ def test_split_brain_that_goes_on_at_the_end_is_a_lower_bound(limit: str, status
     result = run_without_warm_up("kubernetes", "60s", pause, expect={"split_brain_time": limit})
 
     assert result.verdict.status == status
-    assert result.summary.percentile("split_brain_time", "max") == (1, True)
+    assert result._summary.percentile("split_brain_time", "max") == (1, True)

@@ -268,7 +268,7 @@ def test_a_shorter_timeout_breaks_lease_reads() -> None:
     faults = [{"at": "2s..3s", "isolate": "leader", "for": "1s"}]
     scenario = {"duration": "5s", "protocol": protocol, "workload": workload, "faults": faults}
 
-    assert leadersim.sweep(scenario, seeds=20).summary.status == "fail"
+    assert leadersim.sweep(scenario, seeds=20).status == "fail"
 
 
 def test_a_variant_is_not_said_to_pick_a_random_timeout() -> None:

@@ -21,7 +21,7 @@ def sweep(protocol: str, faults: list[dict[str, str]], seeds: range, **keys: obj
 
 
 def find_warning(result: leadersim.Sweep) -> str:
-    return "".join(str(finding) for finding in result.summary.findings if finding.code == "shared-timing")
+    return "".join(str(finding) for finding in result.findings if finding.code == "shared-timing")
 
 
 def assert_same_distribution(early: leadersim.Sweep, late: leadersim.Sweep) -> None:

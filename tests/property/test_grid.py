@@ -222,7 +222,7 @@ def check_verdict(cell: Cell, result: Result, box: BlackBox) -> None:
     if cell.fault == "partition" and box.start.resources and not is_harmed:
         status = "inconclusive"  # the isolated leader was lucky to have no write on its way to the store
 
-    assert result.summary.status == status
+    assert result.status == status
 
 
 CHECKS = (

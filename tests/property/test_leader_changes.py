@@ -192,7 +192,7 @@ def test_workload_does_not_change_the_election_time(protocol: str, is_whole: boo
 
 def distribution(written: Written, seeds: int) -> list[float]:
     """Return the election times after the first entry of `faults:` that a sweep takes percentiles of."""
-    summary = leadersim.sweep(leadersim.from_dict(written), seeds=seeds, jobs=1).summaries[0]
+    summary = leadersim.sweep(leadersim.from_dict(written), seeds=seeds, jobs=1)._summaries[0]
     (row,) = (row for row in summary.times("election_time") if row.fault == 0 and not row.from_last_contact)
     return [observed.value for observed in row.observations]
 

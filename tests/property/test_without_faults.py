@@ -17,7 +17,7 @@ from tests.support.answers import serious_codes
 
 Entry = dict[str, Any]
 
-PROTOCOLS = [name for name in registry.BUILT_IN if not registry.get(name).summary.startswith("UNSAFE")]
+PROTOCOLS = [name for name in registry.BUILT_IN if not registry.get(name)._summary.startswith("UNSAFE")]
 WORKLOADS = [None, *workloads.BUILT_IN]
 NETWORKS: list[Entry] = [{}, {"latency": {"uniform": ["1ms", "3ms"]}}]
 LOCK_SERVICES = {"consul-lock", "lease", "etcd", "lock-server", "zk-create-watch", "zookeeper"}
@@ -37,9 +37,9 @@ def assert_undamaged(result: leadersim.Result) -> None:
     """Assert that a run passed, and that nothing in it could be read as the effect of a fault."""
     metrics = result.metrics
 
-    assert result.summary.status == "pass"
+    assert result.status == "pass"
     # Some take long for so short a run, and the other warning is of ZooKeeper's default settings.
-    assert {*serious_codes(result.summary)} <= {"first-leader-late", "session-too-short"}
+    assert {*serious_codes(result._summary)} <= {"first-leader-late", "session-too-short"}
     assert metrics["availability"] == 1
     assert all(followed.released for followed in metrics.facts.of(LostLeadership))
     for name in (
@@ -114,7 +114,7 @@ def test_only_a_lock_service_releases_the_lock_and_the_result_says_so(protocol: 
 
     assert_undamaged(result)
     assert was_released == (protocol in LOCK_SERVICES)
-    assert result.summary.system.endswith("(never released)") != was_released
+    assert result._summary.system.endswith("(never released)") != was_released
     if not was_released:
         assert sum(isinstance(record, BecameLeader) for record in result.records) == 1
 
@@ -131,7 +131,7 @@ def test_only_a_lock_service_releases_the_lock_and_the_result_says_so(protocol: 
 def test_the_result_names_the_store(protocol: str, external: bool, store: str) -> None:
     result = run_without_faults(protocol, {"name": "database-primary", "external": external}, duration="1s")
 
-    assert result.summary.system.endswith(f"database-primary ({store})")
+    assert result._summary.system.endswith(f"database-primary ({store})")
 
 
 def test_the_result_says_that_a_service_replaces_the_workload() -> None:

@@ -50,13 +50,13 @@ def test_stale_reads_fail_a_run_beyond_the_assumptions_which_are_named() -> None
     assert list_reasons(result.verdict) == ("stale-read",)
     assert {violation.property for violation in result.violations} >= {"read_lease", "linearizability"}
     assert result.metrics["violations"] == 0
-    assert finding_of(result.summary, "reads-not-guaranteed").fields["measured"] == "50%"
+    assert finding_of(result._summary, "reads-not-guaranteed").fields["measured"] == "50%"
 
 
 @pytest.mark.slow
 def test_stale_reads_are_the_same_at_every_trace_level_and_in_a_sweep() -> None:
     scenario = leadersim.loads(SLOW_READ_LEASE)
-    summary = leadersim.sweep(scenario, seeds=2, jobs=1).summary
+    summary = leadersim.sweep(scenario, seeds=2, jobs=1)._summary
     assert isinstance(summary, Summary)
 
     for level in LEVELS:
@@ -85,14 +85,14 @@ def test_reads_within_the_assumptions_raise_no_alarm(harmless: str) -> None:
     result = run_text(SLOW_READ_LEASE, harmless)
 
     assert result.metrics["stale_reads"] == 0
-    assert not any(finding.is_serious for finding in result.summary.findings)
+    assert not any(finding.is_serious for finding in result.findings)
 
 
 def test_reads_that_are_declared_as_possibly_stale_are_counted_and_pass() -> None:
     file = scenario_file("cut-off-leader-unsafe-lease")
     result = leadersim.run(file, overrides=["expect={}", MUST_TOLERATE])
 
-    assert finding_of(result.summary, "declared-stale-read").fields["count"] > 0
+    assert finding_of(result._summary, "declared-stale-read").fields["count"] > 0
     assert result.verdict.status == "pass"
     assert leadersim.run(file, overrides=["expect={stale_reads: 0}"]).verdict.status == "fail"
 

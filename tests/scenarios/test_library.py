@@ -59,10 +59,10 @@ def test_scenario_passes_with_its_own_seed(name: str) -> None:
 
 def assert_passed_means_safe(result: Result) -> None:
     """Assert that the verdict is "pass" exactly if nothing unsafe was found, and that all harm is found."""
-    is_unsafe = any(finding.severity is Severity.UNSAFE for finding in result.summary.findings)
+    is_unsafe = any(finding.severity is Severity.UNSAFE for finding in result.findings)
     harms = [result.metrics[name] for name in ("stale_writes", "lost_writes", "same_term")]
 
-    assert result.verdict.status == result.summary.status == ("unsafe_as_expected" if is_unsafe else "pass")
+    assert result.verdict.status == result.status == ("unsafe_as_expected" if is_unsafe else "pass")
     assert is_unsafe or not any(harms)
 
 

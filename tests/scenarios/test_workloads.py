@@ -235,4 +235,4 @@ def test_a_paused_holder_is_still_in_the_critical_section(
     )
 
     assert result.status == status
-    assert code in {finding.code for finding in result.summary.findings}
+    assert code in {finding.code for finding in result.findings}

@@ -29,7 +29,7 @@ def load_completed(written: Written) -> Scenario:
 
 def swept(written: Written, seeds: int) -> Summary:
     """Return the summary of the seeds from 0."""
-    return leadersim.sweep(load_completed(written), seeds=seeds, jobs=1).summaries[0]
+    return leadersim.sweep(load_completed(written), seeds=seeds, jobs=1)._summaries[0]
 
 
 def p50(values: Iterable[float]) -> float:

@@ -61,4 +61,4 @@ def run_with_short_timeout(protocol: str, keys: str, seed: int = 1) -> leadersim
 
 def list_codes(result: leadersim.Result | leadersim.Sweep) -> list[str]:
     """Return the codes of a result's findings."""
-    return [finding.code for finding in result.summary.findings]
+    return [finding.code for finding in result.findings]

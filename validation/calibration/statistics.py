@@ -31,7 +31,7 @@ def mean(values: Sequence[float]) -> Estimate:
 
 def quantile(values: Sequence[float], fraction: float) -> Estimate:
     """Return a quantile; a trial is a run of its own."""
-    return confidence.quantile([[value] for value in values], fraction)
+    return confidence.quantile(values, fraction)
 
 
 def distance(values: Sequence[float], curve: Sequence[tuple[float, float]]) -> Estimate:

@@ -3,10 +3,10 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, replace
 from itertools import groupby, pairwise
 
-from analysis.formatting import fill_lines, format_duration, format_time_of_day, round_steps
+from analysis.formatting import fill_lines, format_duration, format_tick, format_time_of_day, round_steps
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
@@ -14,7 +14,7 @@ from analysis.measures.state_history import end_ns, nodes_of
 from analysis.render.faults import is_told_by
 from analysis.render.finding import violation_code
 from analysis.render.lanes import NOBODY, LaneSegment, parts, roles
-from sim.trace.records import FaultStarted, LinksCut, Record, Violated, get_start
+from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated, get_start
 
 
 @dataclass(frozen=True, slots=True)
@@ -217,7 +217,7 @@ def time_axis(scale: Scale) -> str:
 
 def _label(at_ns: int, scale: Scale) -> str:
     if scale.time_of_day_ns is None:
-        return "|" + format_duration(at_ns, compact=True)
+        return "|" + format_tick(at_ns, scale.end_ns)
     return "|" + format_time_of_day(scale.time_of_day_ns + at_ns, decimals=0)
 
 
@@ -250,6 +250,9 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
         faults = [_fit_to_interruptions(span, facts) for span in facts.faults]
     margin = max(map(len, names)) + 2
     scale = Scale.of(records, min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1)))
+    left_out_ns = _measure_vain_wait_ns(facts)
+    if left_out_ns:
+        scale = replace(scale, end_ns=facts.start.duration_ns)
     by_node = lanes(records, scale)
     marks = _mark_problems(facts, scale)
 
@@ -268,8 +271,27 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
     yield from _legend(_explain_symbols(by_node, marks, unicode), width)
     if len(named := roles(records)) > 1:
         yield from _legend(named, width)
+    if left_out_ns:
+        yield [(f"The run then waited {format_duration(left_out_ns)} for a leader, in vain.", "dim")]
     for key in fault_keys(faults, records):
         yield [(key, "")]
+
+
+def _measure_vain_wait_ns(facts: Facts) -> int:
+    """Return how long a run went on past its duration, if it had no leader and no fault began or ended.
+
+    That wait can take ten minutes, and would squeeze a scenario of 30 s into the first three columns.
+    """
+    duration_ns = facts.start.duration_ns
+    timeline = facts.timeline
+    if not timeline.ends_in(timeline.unclaimed):
+        return 0
+    vacant_since_ns, _ = timeline.unclaimed[-1]
+    fault_times_ns = [record.at_ns for record in facts.of(FaultStarted)]
+    fault_times_ns += [record.at_ns for record in facts.of(FaultEnded)]
+    if max([vacant_since_ns, *fault_times_ns]) >= duration_ns:
+        return 0
+    return max(0, facts.duration_ns - duration_ns)
 
 
 def _draw_lane(lane: Sequence[Cell], unicode: bool) -> Line:

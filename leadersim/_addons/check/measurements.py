@@ -81,7 +81,7 @@ class CaseSample:
         """Return "failover" or one of `IMPACTS` by the number of the run."""
         name = self.field(measure)
         # If the leader was lost and no change was timed, the outage is all that is known.
-        by_run = {outcome.number: [getattr(outcome, name) or outcome.outage] for outcome in self.outcomes}
+        by_run = {outcome.number: getattr(outcome, name) or outcome.outage for outcome in self.outcomes}
         return Distribution(measure, "count" if measure == "lost_writes" else "seconds", by_run)
 
     def figure(self, measure: str, statistic: str = "max") -> MeasuredFigure:

@@ -67,7 +67,7 @@ def test_fenced_work_may_overlap() -> None:
     result = run_two_copies("jobs:SPEC", {"declares": "token"}, workload={"fenced": True})
 
     assert result.verdict.status == "pass"
-    assert "fenced-sections-overlap" in {finding.code for finding in result.summary.findings}
+    assert "fenced-sections-overlap" in {finding.code for finding in result.findings}
 
 
 def test_the_request_for_a_call_does_not_race_with_a_prompt_successor() -> None:
@@ -232,7 +232,7 @@ def test_a_replaced_leader_must_not_write_even_before_its_successor_does() -> No
 def test_a_run_without_any_listed_write_says_so() -> None:
     result = run_two_copies("stores:SLOW_BATCH", {"writes": False})
 
-    assert "nothing-written" in {finding.code for finding in result.summary.findings}
+    assert "nothing-written" in {finding.code for finding in result.findings}
 
 
 @pytest.mark.parametrize("kind", ["redis", "postgres", "etcd", "kubernetes", "zookeeper", "own", "impatient"])

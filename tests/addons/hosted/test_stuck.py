@@ -70,7 +70,7 @@ def case(**settings: Any) -> dict[str, Any]:
 
 @pytest.mark.slow
 def test_each_thread_and_task_is_shown_once_with_its_nodes() -> None:
-    finding = finding_of(leadersim.run(case(nodes=2)).summary, "no-leader")
+    finding = finding_of(leadersim.run(case(nodes=2))._summary, "no-leader")
     lines = finding.detail.splitlines()[1:]
     numbers = re.findall(r"test_stuck.py:(\d+)", finding.detail)
 

@@ -324,7 +324,7 @@ def source(tmp_path: Path) -> Path:
     "call",
     [
         lambda name: leadersim.replay({"protocol": name, "steps": ELECTION}),
-        lambda name: leadersim.sweep(four_seconds_of(name), seeds=3, jobs=1).summary,
+        lambda name: leadersim.sweep(four_seconds_of(name), seeds=3, jobs=1)._summary,
     ],
     ids=["replay", "sweep"],
 )

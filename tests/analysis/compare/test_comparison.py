@@ -96,7 +96,7 @@ def test_an_axis_that_was_not_varied_is_refused(sweep: Sweep) -> None:
 def test_the_conclusion_names_ranges_and_findings_are_not_repeated(sweep: Sweep) -> None:
     conclusion = sweep._answer().conclusion
     assert conclusion is not None
-    (finding,) = (finding for finding in sweep.summary.findings if finding.code == "split-brain")
+    (finding,) = (finding for finding in sweep.findings if finding.code == "split-brain")
 
     assert "Lease with latency from 20ms to 40ms" in conclusion.text
     assert "30ms" not in conclusion.text
@@ -104,7 +104,7 @@ def test_the_conclusion_names_ranges_and_findings_are_not_repeated(sweep: Sweep)
 
 
 def test_values_that_are_not_adjacent_are_no_range(sweep: Sweep) -> None:
-    everything = sweep.summaries
+    everything = sweep._summaries
     some = [summary for summary in everything if summary.varied[LATENCY] != "20ms"]
 
     assert (
@@ -214,7 +214,7 @@ def test_a_fault_that_waits_for_the_first_election_does_not_come_too_early() -> 
     slow = {"when": {"event": "leader_elected"}, "times": 1, "clock": {"of": "leader", "rate": "-1%"}}
     scenario = {"duration": "2s", "protocol": "raft", "network": {"latency": "2ms"}, "faults": [slow]}
 
-    assert "first-leader-late" not in codes(leadersim.run(scenario | {"warm_up": "0s"}).summary)
+    assert "first-leader-late" not in codes(leadersim.run(scenario | {"warm_up": "0s"})._summary)
 
 
 def words(comparison: Comparison) -> str:
@@ -258,4 +258,4 @@ def test_the_headings_name_no_interval_that_three_runs_cannot_give() -> None:
     """Three values enclose their median with a confidence of only 75 %."""
     sweep = leadersim.sweep("leader-crash", seeds=3, vary={"protocol.nodes": [3, 5]}, jobs=1)
 
-    assert "confidence" not in str(sweep.summary)
+    assert "confidence" not in str(sweep._summary)

@@ -121,7 +121,7 @@ def test_the_table_the_frame_and_the_plot_show_the_same_statistics() -> None:
     """The elections take 1, 1, 1 and 5 s. The fifth run has 3 s of split brain, and no downtime."""
     runs = [failover(S), failover(S), failover(S), failover(5 * S), SPLIT]
     sweep = Sweep([configure("x", label, *runs) for label in "AB"])
-    comparison = Comparison(sweep.summaries)
+    comparison = Comparison(sweep._summaries)
     availability = 1 - 8 / 45
     in_frame = sweep.configurations[["election_time", "split_brain_median", "availability"]].iloc[0]
     in_plot = [ax.texts[0].get_text() for ax in plots.comparison(sweep).figure.axes]

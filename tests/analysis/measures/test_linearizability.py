@@ -276,7 +276,7 @@ def test_a_run_that_cannot_be_checked_is_inconclusive(scenario: Any, trace: Any,
     result = leadersim.run(scenario, trace=trace)
 
     assert (result.verdict.status, result.metrics[METRIC]) == ("inconclusive", None)
-    assert finding_of(result.summary, "history-undecided").fields["reason"].startswith(reason)
+    assert finding_of(result._summary, "history-undecided").fields["reason"].startswith(reason)
 
 
 @pytest.mark.slow

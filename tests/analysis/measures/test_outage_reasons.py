@@ -78,7 +78,7 @@ def test_a_reason_lasts_as_long_as_its_fault(
 
     assert (outage.reason, outage.reason_downtime_ns) == (reason, 6 * SECOND)
     assert outage.downtime_ns >= outage.reason_downtime_ns
-    assert any(line.startswith("nearly all") for line in figures_of(result.summary)["downtime"])
+    assert any(line.startswith("nearly all") for line in figures_of(result._summary)["downtime"])
 
 
 def test_a_lock_server_that_is_down_is_no_lost_quorum() -> None:
@@ -139,6 +139,6 @@ def test_an_outage_with_two_reasons_shows_both() -> None:
         OutageReason.NO_ELECTION,
     ]
     assert outage.reason_downtime_ns == 4 * SECOND
-    assert result.summary.values(OutageReason.NO_ELECTION.column) == {
+    assert result._summary.values(OutageReason.NO_ELECTION.column) == {
         1: (9 * SECOND - outage.from_ns) / SECOND
     }

@@ -246,7 +246,7 @@ def test_heat_map_does_not_average_around_a_censored_run() -> None:
 
 @pytest.mark.parametrize("kind", plots.KINDS)
 @pytest.mark.parametrize(
-    "source", [lambda run: run.leaderships, lambda run: run.summary, lambda run: {"a": run}]
+    "source", [lambda run: run.leaderships, lambda run: run._summary, lambda run: {"a": run}]
 )
 def test_a_wrong_source_raises_our_error(kind: str, source: Callable[[Any], Any]) -> None:
     """No plot accepts the table of leaderships, a summary or a mapping."""
@@ -382,7 +382,7 @@ def pauses() -> Any:
     faults = [{"at": "1s", "pause": "leader", "for": "1s"}]
     scenario = {"duration": "3s", "protocol": "raft", "faults": faults}
     sweep = leadersim.sweep(scenario, seeds=2, vary={"faults.0.for": ["10ms", "1s"]}, jobs=1)
-    sweep.summaries[1].add(crashed(2, "KeyError"))
+    sweep._summaries[1].add(crashed(2, "KeyError"))
     return replace(sweep, planned=8)
 
 
@@ -421,7 +421,7 @@ def test_a_run_with_an_error_is_not_counted_in_a_mean(pauses: Any) -> None:
 
 @pytest.mark.slow
 def test_the_plots_of_a_report_name_the_setting_and_count_what_they_leave_out(pauses: Any) -> None:
-    drawn = _distributions({summary: pauses.summary.name(summary) for summary in pauses.summaries})
+    drawn = _distributions({summary: pauses._summary.name(summary) for summary in pauses._summaries})
 
     assert "pause duration=1s: this did not occur in 1 of 3 runs" in repr(list(drawn))
 

@@ -127,7 +127,7 @@ def test_the_fix_of_a_broken_rule_is_not_offered_as_what_would_have_prevented_an
     """The rule of ten round trips asks for a longer timeout, with which the outage would be longer."""
     values = {"duration": "9s", "protocol": "etcd-cluster", "network": {"latency": "70ms"}}
     run = leadersim.run(values | {"faults": [{"at": "5s", "crash": "leader"}]})
-    (rule,) = (finding for finding in run.summary.findings if finding.code == "timeout-below-ten-round-trips")
+    (rule,) = (finding for finding in run.findings if finding.code == "timeout-below-ten-round-trips")
     page = of_only_run(gather([run]))
 
     assert page is not None

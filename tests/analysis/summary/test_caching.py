@@ -39,7 +39,7 @@ def add_worse_run(summary: Summary) -> None:
         Resumed(6 * S, "n1"),
         LostLeadership(7 * S, "n1", 1, "deposed"),
         seed=1,
-    ).summary
+    )._summary
     summary.add({table: list(worse.rows(table)) for table in ("runs", *TABLES)})
 
 
@@ -71,7 +71,7 @@ def test_the_verdict_of_a_result_follows_its_summary() -> None:
     result = ten_seconds(*outage(0))
     assert result.verdict.status == "pass"
 
-    add_worse_run(result.summary)
+    add_worse_run(result._summary)
 
     assert result.verdict.status == "fail"
 

@@ -60,7 +60,7 @@ def test_the_summary_of_a_result_has_the_metrics_that_its_screen_does_not_show()
     """A Raft leader that is isolated does not learn that it was replaced."""
     scenario = {"protocol": "raft", "duration": "3s", "faults": [{"at": "1s", "isolate": "leader"}]}
 
-    assert leadersim.run(scenario).summary.runs_with("stale_leaders") == 1
+    assert leadersim.run(scenario)._summary.runs_with("stale_leaders") == 1
 
 
 def test_a_failover_that_never_ended_is_above_zero() -> None:

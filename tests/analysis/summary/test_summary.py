@@ -48,10 +48,10 @@ def conclusion(summary: Summary | Comparison) -> str:
 def test_a_violation_or_a_lack_of_faults_changes_the_conclusion_of_a_quiet_run() -> None:
     """A violation takes it away, although the leader was never lost."""
     violation = Violated(8 * S, "log_matching", ("n1",), "entry 3 differs", "")
-    untested = ten_seconds(faults=("crash of n2",), random_faults=(0,)).summary
+    untested = ten_seconds(faults=("crash of n2",), random_faults=(0,))._summary
 
-    assert conclusion(ten_seconds().summary) == "Nothing unsafe happened."
-    assert "Nothing unsafe happened." not in conclusion(ten_seconds(violation).summary)
+    assert conclusion(ten_seconds()._summary) == "Nothing unsafe happened."
+    assert "Nothing unsafe happened." not in conclusion(ten_seconds(violation)._summary)
     assert (serious_codes(untested), untested.status) == (["fault-missed"], "inconclusive")
 
 
@@ -60,7 +60,7 @@ def test_one_run_names_the_cause_the_duration_and_the_period() -> None:
     run = ten_seconds(*failover(900 * MS), faults=("crash of the leader",))
     (event,) = events(run.metrics.facts)
 
-    assert figures_of(run.summary) == {
+    assert figures_of(run._summary) == {
         "election time": ["0.90 s"],
         "split brain": ["none"],
         "downtime": [f"{format_seconds(0.9)} of {format_seconds(9)} (availability {format_percent(0.9)})"],
@@ -72,7 +72,7 @@ def test_one_run_names_the_cause_the_duration_and_the_period() -> None:
 
 def test_an_unrecovered_outage_is_never_a_duration() -> None:
     """Only the downtime, which ends with the scenario, has the 6 s."""
-    summary = ten_seconds(*failover(None)).summary
+    summary = ten_seconds(*failover(None))._summary
 
     assert "not-recovered" in serious_codes(summary)
     assert [label for label, lines in figures_of(summary).items() if "6.0 s" in str(lines)] == ["downtime"]
@@ -88,7 +88,7 @@ def test_all_serious_findings_are_shown_in_the_order_of_severity() -> None:
         *crash(9 * S, "n2", 2), ProcessRaised(9 * S, "n2", "KeyError", "'k'", "frames", True),
         AnomalyTotal(10 * S, "jobs_missed", 4),
     ]  # fmt: skip
-    summary = ten_seconds(*happened, resources=("r1",)).summary
+    summary = ten_seconds(*happened, resources=("r1",))._summary
     screen = " ".join(str(summary).split())
 
     assert serious_codes(summary) == [
@@ -103,12 +103,12 @@ def test_all_serious_findings_are_shown_in_the_order_of_severity() -> None:
 def test_fenced_split_brain_is_reported_but_passes() -> None:
     """The summary says how many writes the store rejected."""
     rejected = [*PAUSE, WriteReachedStore(6 * S, "r1", "n1", 1, False, 2), SPLIT[-1]]
-    fenced = ten_seconds(*rejected, resources=("r1",), fenced=True).summary
+    fenced = ten_seconds(*rejected, resources=("r1",), fenced=True)._summary
 
     assert fenced._main_finding == finding_of(fenced, "fenced-split-brain")
     assert fenced._main_finding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
     assert fenced.status == "pass"
-    assert ten_seconds(*SPLIT, needs_quorum_to_serve=False).summary.status == "fail"
+    assert ten_seconds(*SPLIT, needs_quorum_to_serve=False).status == "fail"
 
 
 @pytest.mark.parametrize("runs", [1, 3])
@@ -139,7 +139,7 @@ def test_a_mean_is_not_among_the_percentiles() -> None:
 
 def test_a_stale_raft_leader_is_not_split_brain() -> None:
     """It cannot commit."""
-    summary = ten_seconds(*SPLIT, BoundMeasured(10 * S, "pause", 4 * S, None, 3 * S, "n1")).summary
+    summary = ten_seconds(*SPLIT, BoundMeasured(10 * S, "pause", 4 * S, None, 3 * S, "n1"))._summary
 
     assert (summary.status, summary.runs_with("split_brain_incidents")) == ("pass", 0)
     assert figures_of(summary)["split brain"] == [
@@ -150,7 +150,7 @@ def test_a_stale_raft_leader_is_not_split_brain() -> None:
 def test_a_censored_expectation_says_how_long_was_waited() -> None:
     """The leader crashes at 4 s, and has no successor at 10 s."""
     condition = Expectation("failover_time", "<", 1, "< 1s")
-    summary = replace(ten_seconds(*failover(None)), expect=(condition,)).summary
+    summary = replace(ten_seconds(*failover(None)), expect=(condition,))._summary
 
     assert finding_of(summary, "expectation-failed").fields["measured"] == "> 6s"
 
@@ -160,10 +160,10 @@ SLOW = fault(2 * S, 1, "degrade", "n1", "n2", "n3")
 
 def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
     run = ten_seconds(SLOW, clients=())
-    summary = replace(run, expect=(Expectation("downtime", "<", 9, "< 9s"),)).summary
+    summary = replace(run, expect=(Expectation("downtime", "<", 9, "< 9s"),))._summary
 
     assert (summary.status, summary._main_finding) == ("inconclusive", finding_of(summary, "needs-workload"))
-    assert (run.summary.status, "time with a leader" in str(run.summary)) == ("pass", True)
+    assert (run.status, "time with a leader" in str(run._summary)) == ("pass", True)
 
 
 @pytest.mark.parametrize(
@@ -197,7 +197,7 @@ def test_requests_are_rare_if_a_fault_meets_only_one_in_two_client_timeouts(
 ) -> None:
     """One client sends them in 10 s, and the timeout is 1 s."""
     run = ten_seconds(*happened, faults=("crash",) if happened else ())
-    findings = replace(run, tally=OperationTally(S, ok=requests, good=requests)).summary.findings
+    findings = replace(run, tally=OperationTally(S, ok=requests, good=requests)).findings
     notes = [(finding.severity, finding.fields) for finding in findings if finding.code == "rare-requests"]
 
     assert notes == ([("note", {"interval": interval})] if interval else [])
@@ -207,15 +207,15 @@ def test_the_shares_of_leaders_are_shown_wherever_split_brain_occurred() -> None
     """Of the 9 s since the first leader, none runs from 2 s to 4 s, and two do from 5 s to 7 s."""
     shares = f"no leader {2 / 9:.0%} of the time, one leader {5 / 9:.0%}, several {2 / 9:.0%}"
 
-    assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True).summary)["downtime"]
-    assert len(figures_of(ten_seconds(*SPLIT).summary)["downtime"]) == 1
+    assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True)._summary)["downtime"]
+    assert len(figures_of(ten_seconds(*SPLIT)._summary)["downtime"]) == 1
 
 
 def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
     """An earlier one that the scenario expects does not hide it."""
     allowed = Expectation("violations.log_matching", ">=", 1, ">= 1")
     both = [Violated(8 * S, name, ("n1",), "x", "") for name in ("log_matching", "monotone_term")]
-    deciding = replace(ten_seconds(*both), expect=(allowed,)).summary._main_finding
+    deciding = replace(ten_seconds(*both), expect=(allowed,))._summary._main_finding
 
     assert deciding is not None
     assert deciding.fields["property"] == "monotone_term"

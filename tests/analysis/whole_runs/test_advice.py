@@ -132,6 +132,6 @@ def test_an_unmeasured_expectation_names_a_workload_that_measures_it(
         "workload": "external-store",
         "expect": {metric: threshold},
     }
-    findings = {finding.code: finding for finding in leadersim.run(scenario).summary.findings}
+    findings = {finding.code: finding for finding in leadersim.run(scenario).findings}
 
     assert workload in findings["expectation-undecided"].fields["reason"]

@@ -114,7 +114,7 @@ def test_compare_measures_an_isolated_holder_by_the_wait_for_its_successor() -> 
     """A node that reaches nobody cannot serve, so a long lease is not an advantage."""
     protocols = ["kubernetes", "zookeeper", "lease", "lock-server"]
     sweep = leadersim.compare(load_completed(ISOLATED), protocols, seeds=10, jobs=1)
-    by_protocol = {summary.protocol: summary for summary in sweep.summaries}
+    by_protocol = {summary.protocol: summary for summary in sweep._summaries}
 
     # ZooKeeper's session lasts 10 s, Kubernetes' lease 15 s, and the others 30 s.
     assert sweep.configurations.set_index("protocol")["downtime"].idxmin() == "zookeeper"
@@ -129,7 +129,7 @@ def test_compare_charges_a_long_lease_in_full() -> None:
     written = ISOLATED | {"protocol": "lock-server"}
     sweep = leadersim.compare(load_completed(written), vary={"protocol.ttl": ["60s", "6s"]}, seeds=20, jobs=1)
 
-    for summary, ttl_s in zip(sweep.summaries, (60, 6), strict=True):
+    for summary, ttl_s in zip(sweep._summaries, (60, 6), strict=True):
         downtimes = summary.values("downtime").values()
         assert 2 / 3 * ttl_s - 0.1 < min(downtimes) <= max(downtimes) < ttl_s + 1.1
 

@@ -31,7 +31,7 @@ def build(*faults: Entry, fenced: bool = True, **keys: object) -> Entry:
 
 
 def list_notes(result: leadersim.Result) -> list[leadersim.Finding]:
-    return [finding for finding in result.summary.findings if finding.code == "violation-excused"]
+    return [finding for finding in result.findings if finding.code == "violation-excused"]
 
 
 def test_a_pass_names_the_excuse_and_what_makes_the_violation_count() -> None:

@@ -74,8 +74,7 @@ def test_slow_network_without_a_workload_cannot_meet_a_limit_on_downtime(limit: 
 )
 def test_rest_of_the_last_outage_counts_against_a_limit_on_downtime(limit: str, status: str) -> None:
     assert (
-        leadersim.sweep(raft_scenario(LATE_OUTAGE, f"expect: {{{limit}}}"), seeds=5, jobs=1).summary.status
-        == status
+        leadersim.sweep(raft_scenario(LATE_OUTAGE, f"expect: {{{limit}}}"), seeds=5, jobs=1).status == status
     )
 
 

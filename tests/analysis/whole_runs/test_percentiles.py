@@ -31,7 +31,7 @@ def test_a_percentile_that_one_fault_exceeds_fails_although_another_is_too_rare(
         "faults": faults,
         "expect": {"election_time.p90": "< 0.1s"},
     }
-    (summary,) = leadersim.sweep(written, seeds=30, jobs=1).summaries
+    (summary,) = leadersim.sweep(written, seeds=30, jobs=1)._summaries
 
     assert min(line.runs for line in summary.times("election_time")) < 30
     assert summary.status == "fail"
@@ -126,5 +126,5 @@ def test_a_percentile_of_a_time_that_was_still_growing_is_unknown() -> None:
 def test_a_limit_on_a_percentile_does_not_allow_the_harm() -> None:
     sweep = leadersim.sweep(SPLIT | {"expect": {"split_brain_time.p50": "< 10s"}}, seeds=5, jobs=1)
 
-    assert sweep.summary.status == "fail"
+    assert sweep.status == "fail"
     assert sweep.checks["reason"][0] == "split-brain"

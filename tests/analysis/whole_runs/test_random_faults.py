@@ -42,9 +42,9 @@ def runs_that_a_fault_missed(summary: Summary) -> set[int]:
 def test_random_fault_that_finds_no_leader_in_a_few_runs_is_a_valid_sample() -> None:
     sweep = leadersim.compare(load_completed(RANDOM), ["kubernetes", "lock-server"], seeds=30, jobs=1)
 
-    assert runs_that_a_fault_missed(sweep.summaries[0])
-    assert [summary.status for summary in sweep.summaries] == ["pass", "pass"]
-    assert sweep.summary.status == "pass"
+    assert runs_that_a_fault_missed(sweep._summaries[0])
+    assert [summary.status for summary in sweep._summaries] == ["pass", "pass"]
+    assert sweep.status == "pass"
 
 
 @pytest.mark.slow
@@ -56,7 +56,7 @@ def test_random_faults_cost_raft_less_than_a_lease() -> None:
     )
 
     assert sweep.configurations.set_index("protocol")["downtime"].idxmin() == "raft"
-    assert sweep.summary.status == "pass"
+    assert sweep.status == "pass"
 
 
 @pytest.mark.slow

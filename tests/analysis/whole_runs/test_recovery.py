@@ -32,7 +32,7 @@ def test_cluster_whose_requests_keep_failing_has_not_recovered() -> None:
 
 
 def test_client_behind_a_lasting_partition_is_only_named() -> None:
-    summary = run_raft(DATABASE, "faults: [{at: 5s, isolate: c1}]").summary
+    summary = run_raft(DATABASE, "faults: [{at: 5s, isolate: c1}]")._summary
 
     assert summary.status == "pass"
     assert summary._main_finding is not None
@@ -70,6 +70,6 @@ def test_servers_that_never_campaign_are_why_there_is_no_leader() -> None:
     protocol = {"name": "raft", "nodes": 3, "priorities": "1 0 0"}
     result = leadersim.run({"duration": "2s", "protocol": protocol, "faults": [{"at": "1s", "crash": "n1"}]})
 
-    (finding,) = (each for each in result.summary.findings if each.code == "failover-impossible")
+    (finding,) = (each for each in result.findings if each.code == "failover-impossible")
     assert "priority 0: n2, n3" in finding.text
     assert result.metrics["recovery_timeouts"] == 0

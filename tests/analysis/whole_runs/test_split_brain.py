@@ -86,4 +86,4 @@ def test_overlapping_leaders_are_reported_without_writes() -> None:
     _, second, *_ = sorted(record.at_ns for record in found.records if type(record) is BecameLeader)
 
     assert found.metrics["split_brain_time"] == pytest.approx((found.records[-1].at_ns - second) / 1e9)
-    assert "split-brain" in codes(found.summary)
+    assert "split-brain" in codes(found._summary)

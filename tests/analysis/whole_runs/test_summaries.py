@@ -23,7 +23,7 @@ SPLIT = {
 
 
 def read_limits(sweep: leadersim.Sweep) -> list[list[str]]:
-    rows: list[list[str]] = sweep.summary.as_dict()["text"]["figures"][-1]["rows"]
+    rows: list[list[str]] = sweep._summary.as_dict()["text"]["figures"][-1]["rows"]
     return rows
 
 
@@ -65,7 +65,7 @@ def test_a_comparison_has_a_column_for_a_limit_that_all_share_or_that_is_not_met
         CRASH | {"name": "a", "expect": shared | {"downtime": "< 1min"}},
         CRASH | {"name": "b", "expect": shared | {"outages": 0}},
     ]
-    table = leadersim.sweep(scenarios, seeds=2, jobs=1).summary.as_dict()["text"]["figures"][0]
+    table = leadersim.sweep(scenarios, seeds=2, jobs=1)._summary.as_dict()["text"]["figures"][0]
 
     assert [title.split()[1] for title in table["columns"] if "expected" in title] == [
         "leader_changes",
@@ -76,7 +76,7 @@ def test_a_comparison_has_a_column_for_a_limit_that_all_share_or_that_is_not_met
 
 def test_the_last_line_names_a_broken_limit_beside_the_harm() -> None:
     cut_off = {"workload": "external-store", "faults": [{"at": "1s", "partition": ["leader", "others"]}]}
-    conclusion = leadersim.run(CRASH | cut_off | {"expect": {"leader_changes": 0}}).summary._conclusion()
+    conclusion = leadersim.run(CRASH | cut_off | {"expect": {"leader_changes": 0}})._summary._conclusion()
 
     assert conclusion.text.endswith("split brain, and did not meet the expectation for leader_changes.")
 
@@ -90,7 +90,7 @@ def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
     for scenario in scenarios[:3]:
         scenario["expect"] = {"split_brain_incidents": ">= 1"}
 
-    conclusion = leadersim.sweep(scenarios, seeds=1, jobs=1).summary._answer().conclusion
+    conclusion = leadersim.sweep(scenarios, seeds=1, jobs=1)._summary._answer().conclusion
 
     assert conclusion is not None
     assert conclusion.text.startswith(

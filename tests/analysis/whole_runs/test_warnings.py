@@ -37,7 +37,7 @@ def test_worst_clock_does_not_hide_the_others_that_exceed_the_limit() -> None:
         "protocol: lock-server", "names: {n2: east}", "clocks: {drift: {n1: 8%, east: -5%, n3: 1ppm}}"
     )
 
-    assert "8% (n1; east also exceeded the bound)" in result.summary.findings[0].text
+    assert "8% (n1; east also exceeded the bound)" in result.findings[0].text
 
 
 def test_timers_that_allow_split_brain_get_a_warning_although_no_run_has_any() -> None:
@@ -46,7 +46,7 @@ def test_timers_that_allow_split_brain_get_a_warning_although_no_run_has_any() -
         HOLDER_CRASH, vary={"protocol.lease_duration": ["5s", "15s"]}, seeds=2, jobs=1
     )
 
-    short, long = (summary.as_dict() for summary in compared.summaries)
+    short, long = (summary.as_dict() for summary in compared._summaries)
     assert short["status"] == "pass"
     assert short["findings"][0]["code"] == "stale-leader-after-partition"
     assert "warning" not in [finding["severity"] for finding in long["findings"]]

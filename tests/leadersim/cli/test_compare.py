@@ -30,7 +30,7 @@ def test_only_an_examples_expectations_of_other_protocols_are_left_out(
     (tmp_path / "toy.yaml").write_text(TOY + conditions)
     result = compare([tmp_path / "toy.yaml", "leader-crash-stop"], ["raft", "bully"], seeds=1, jobs=1)
 
-    assert result.summary.status == status
+    assert result.status == status
     of_example = result.checks.query("scenario == 'leader-crash-stop'")
     assert of_example.query("kind == 'expect'")["protocol"].tolist() == ["raft"]
     assert of_example.query("kind == 'precondition'")["protocol"].tolist() == ["raft", "bully"]
@@ -44,7 +44,7 @@ def test_a_lease_that_only_timing_spared_is_inconclusive(pause: str, fenced: boo
     scenario = WARM | {"faults": faults, "workload": {"name": "job-scheduler", "fenced": fenced}}
     result = compare(scenario, ["lease", "raft"], seeds=1, jobs=1)
 
-    assert result.summaries[0].status == ("pass" if passes else "inconclusive")
+    assert result._summaries[0].status == ("pass" if passes else "inconclusive")
     if not passes:
         assert "workload.work" in str(result)
         assert "late" not in str(result).partition("verdict")[0]  # a mere note must not displace a harm
@@ -63,7 +63,7 @@ def test_the_fix_of_a_broken_rule_suits_all_protocols() -> None:
     fix = screen.partition(" Set ")[2].partition(". ")[0]
     mended = compare(WARM | CRASH, ["lease", "kubernetes"], overrides=[fix], seeds=1, jobs=1)
 
-    assert not any(finding.is_broken_rule for summary in mended.summaries for finding in summary.findings)
+    assert not any(finding.is_broken_rule for summary in mended._summaries for finding in summary.findings)
 
 
 def test_a_fix_that_no_timeout_gives_is_offered_as_a_further_row() -> None:
@@ -77,7 +77,7 @@ def test_a_fix_that_no_timeout_gives_is_offered_as_a_further_row() -> None:
 
     mended = compare(scenario, ["raft", yaml.safe_load(row)], seeds=1, jobs=1)
 
-    assert [summary.status for summary in mended.summaries] == ["pass", "pass"]
+    assert [summary.status for summary in mended._summaries] == ["pass", "pass"]
 
 
 def test_a_lease_with_a_long_timeout_works_on_a_slow_network() -> None:
@@ -86,7 +86,7 @@ def test_a_lease_with_a_long_timeout_works_on_a_slow_network() -> None:
 
     compared = compare(scenario, ["lease", "lock-server"], seeds=1, jobs=1)
 
-    assert [summary.status for summary in compared.summaries] == ["pass", "pass"]
+    assert [summary.status for summary in compared._summaries] == ["pass", "pass"]
 
 
 @pytest.mark.parametrize("command", ["run", "compare"])
@@ -179,6 +179,6 @@ def test_a_paused_raft_does_not_pass_merely_because_no_job_was_due(pause: str, s
     workload = {"name": "job-scheduler", "interval": "1h"}
     scenario = WARM | {"faults": [{"at": "1s", "pause": "leader", "for": pause}], "workload": workload}
 
-    raft, _ = compare(scenario, ["raft", "lease"], seeds=1, jobs=1).summaries
+    raft, _ = compare(scenario, ["raft", "lease"], seeds=1, jobs=1)._summaries
 
     assert raft.status == status

@@ -84,5 +84,5 @@ def test_notices_are_saved_and_reach_the_page(tmp_path: Path) -> None:
     sweep(LOSSY, seeds=2, jobs=1, out=tmp_path / "many")
 
     for folder in (tmp_path / "one", tmp_path / "many"):
-        assert {"model-limit", "model-remark"} <= {finding.code for finding in read(folder).summary.findings}
+        assert {"model-limit", "model-remark"} <= {finding.code for finding in read(folder).findings}
         assert "datagrams" in visible(report(folder))

@@ -90,7 +90,7 @@ def test_no_stale_write_among_no_writes_proves_nothing() -> None:
     ],
 )
 def test_what_a_scenario_asks_for_must_take_place(more: dict[str, Any], reason: str) -> None:
-    summary = leadersim.run(RAFT | {"warm_up": "0s"} | more).summary
+    summary = leadersim.run(RAFT | {"warm_up": "0s"} | more)._summary
 
     assert summary.status == "inconclusive"
     assert (summary._main_finding and summary._main_finding.code) == reason
@@ -118,9 +118,9 @@ def test_a_verdict_is_true_only_if_it_is_ok() -> None:
     write({"etcd.yml": "election-timeout: 200"})
     failed, passed = leadersim.run(RAFT | {"expect": {"leader_changes": 9}}), leadersim.run(RAFT)
 
-    assert all([passed, passed.verdict, passed.summary, leadersim.sweep(RAFT, seeds=2, jobs=1)])
+    assert all([passed, passed.verdict, passed._summary, leadersim.sweep(RAFT, seeds=2, jobs=1)])
     assert not leadersim.sweep(RAFT | {"expect": {"leader_changes": 9}}, seeds=2, jobs=1)
-    assert not any([failed, failed.verdict, failed.summary, leadersim.check("etcd.yml", detail="findings")])
+    assert not any([failed, failed.verdict, failed._summary, leadersim.check("etcd.yml", detail="findings")])
 
 
 def test_a_run_without_invariants_does_not_pass() -> None:
@@ -193,18 +193,18 @@ def test_no_example_stands_in_for_a_folder_that_is_gone(path: str) -> None:
 
 @pytest.mark.parametrize("vary", [{}, {"protocol.nodes": [3, 5]}])
 def test_a_saved_sweep_that_lacks_runs_does_not_pass(vary: dict[str, list[int]]) -> None:
-    assert leadersim.sweep(RAFT, seeds=2, vary=vary, jobs=1, out="out").summary.ok
+    assert leadersim.sweep(RAFT, seeds=2, vary=vary, jobs=1, out="out").ok
     description = json.loads(Path("out/sweep.json").read_text())
     Path("out/sweep.json").write_text(json.dumps(description | {"planned": 9}))
 
-    assert leadersim.read("out").summary.status == "inconclusive"
+    assert leadersim.read("out").status == "inconclusive"
 
 
 def test_a_random_fault_must_strike_in_some_run_of_a_sweep() -> None:
     faults = [{"rate": rate, "pause": "n1", "for": "1ms"} for rate in ("1/year", "2/s")]
     sweeps = [leadersim.sweep(RAFT | {"faults": [fault]}, seeds=2, jobs=1) for fault in faults]
 
-    assert [sweep.summary.status for sweep in sweeps] == ["inconclusive", "pass"]
+    assert [sweep.status for sweep in sweeps] == ["inconclusive", "pass"]
 
 
 # fuzz ---------------------------------------------------------------------------------------------

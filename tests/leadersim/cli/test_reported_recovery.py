@@ -88,7 +88,7 @@ def test_a_scenario_that_ends_before_its_faults_have_played_out(
     """The lease outlasts the duration, or its old holder has yet to resume. A dead one is harmless."""
     summary = leadersim.run(
         write_scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
-    ).summary
+    )._summary
 
     assert (summary._main_finding and summary._main_finding.code) == reason
     assert summary.ok == (reason is None)

@@ -154,7 +154,7 @@ def test_the_advice_on_a_damaged_sweep_repairs_it(capsys: pytest.CaptureFixture[
 
     marker.unlink()
     assert status(resume) == undamaged
-    assert leadersim.read("out").summary.runs == 2
+    assert leadersim.read("out")._summary.runs == 2
 
 
 @pytest.mark.slow

@@ -73,9 +73,9 @@ def test_a_timeout_that_the_protocol_refuses_is_left_out(path: str) -> None:
     """Consul accepts no session of under 10 s."""
     sweep = leadersim.compare(path, ["consul-lock"], vary={"timeout": ["1s", "30s", "60s"]}, seeds=1, jobs=1)
 
-    refused = [each.fields["vary"] for each in sweep.summary.findings if each.code == "setting-refused"]
+    refused = [each.fields["vary"] for each in sweep.findings if each.code == "setting-refused"]
     assert refused == [{"timeout": "1s"}]
-    assert len(sweep.summaries) == 2
+    assert len(sweep._summaries) == 2
 
 
 @pytest.mark.parametrize("options", [[], ["--protocol=raft"], ["--vary=network.los=0%"]])

@@ -79,7 +79,7 @@ def test_a_scenario_that_expects_its_harm_still_gets_advice() -> None:
     """Fencing is advised although it makes the scenario's expectation of stale writes fail."""
     explanation = leadersim.explain("external-store-unfenced")
 
-    assert explanation.summary.status == "unsafe_as_expected"
+    assert explanation.status == "unsafe_as_expected"
     assert "workload.fenced=true" in explanation.mitigations
 
 

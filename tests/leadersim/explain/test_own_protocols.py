@@ -350,7 +350,7 @@ class Splits(Toy):
     ids=["the leaders cannot write", "they come after the duration"],
 )
 def test_a_run_with_split_brain_has_had_a_leader(case: Case, blocks: dict[str, Any]) -> None:
-    summary = leadersim.run(case(Splits, **blocks)).summary
+    summary = leadersim.run(case(Splits, **blocks))._summary
 
     assert [finding.code for finding in summary.findings[:2]] == ["split-brain", "no-leader"]
     assert "never had a leader" not in str(summary)

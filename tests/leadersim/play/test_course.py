@@ -333,7 +333,7 @@ def cell(row: str, protocol: str) -> dict[str, Any]:
 def test_the_last_lesson_has_the_runs_of_the_shipped_comparison() -> None:
     """tests/scenarios/test_comparison.py checks the conclusions that the lesson draws from them."""
     compared = sweep("comparison", protocols=["raft", "lease", "zookeeper"], seeds=1, jobs=1)
-    runs, table = compared.runs, compared.summary.as_dict()["text"]["figures"][0]["rows"]
+    runs, table = compared.runs, compared._summary.as_dict()["text"]["figures"][0]["rows"]
     shown: Any = shipped("16-comparison").compare(len(runs))
 
     assert [row["cells"] for row in shown["rows"]] == [row[2:] for row in table]

@@ -138,7 +138,7 @@ def test_the_page_has_the_numbers_of_run(ground: Playground) -> None:
     setup = ground.start()["setup"] | {"faults": [NEW]}
     found, result = ground.draw(setup), run(loads(ground.copy(setup)))
     ((*_, band),) = found["split_brain"]
-    told, answer = result.summary.as_dict()["text"], found["answer"]
+    told, answer = result._summary.as_dict()["text"], found["answer"]
 
     assert (answer["status"], answer["text"]) == ("fail", told["conclusion"]["text"])
     assert answer["figures"] == told["figures"][0]["rows"]

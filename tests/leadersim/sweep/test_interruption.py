@@ -87,7 +87,7 @@ def test_only_the_configuration_that_lacks_runs_is_inconclusive(
     overrides = {"expect": {"election_time.p50": threshold, "not_recovered": ">= 0"}}
     with pytest.raises(KeyboardInterrupt) as raised:
         leadersim.sweep("leader-crash-stop", seeds=6, jobs=1, vary={"nodes": [3, 5]}, overrides=overrides)
-    summaries = vars(raised.value)["sweep"].summaries
+    summaries = vars(raised.value)["sweep"]._summaries
 
     assert [(each.runs, each.status) for each in summaries] == [(6, finished), (5, "inconclusive")]
 
@@ -106,7 +106,7 @@ def test_an_unfinished_summary_does_not_suggest_other_options(monkeypatch: pytes
     interrupt_after(1, monkeypatch, KeyboardInterrupt())
     with pytest.raises(KeyboardInterrupt) as raised:
         leadersim.sweep("leader-crash-stop", jobs=1, overrides={"expect": {"downtime.p90": "< 9s"}})
-    summary = vars(raised.value)["sweep"].summary
+    summary = vars(raised.value)["sweep"]._summary
 
     assert TO_DECIDE not in [step.label for step in summary._answer().steps]
 

@@ -115,7 +115,9 @@ def test_labels_and_numbers_survive_saving_and_ranges_keep_their_order(tmp_path:
     assert saved.runs["protocol_election_timeout"].sort_values().unique().tolist() == ranges
     assert (set(files["protocol"]), set(files["network_latency"])) == ({"A", "B"}, {0.001})
     assert saved.plot(x="protocol").get_yticklabels()[1].get_text() == "B"
-    assert leadersim.compare(TOY, {"A": "raft", "B": Raft(nodes=5)}, resume=True, **options).summary.runs == 4
+    assert (
+        leadersim.compare(TOY, {"A": "raft", "B": Raft(nodes=5)}, resume=True, **options)._summary.runs == 4
+    )
     with pytest.raises(UserError, match="cannot be resumed"):
         leadersim.compare(TOY, {"A": "raft", "B": Raft(nodes=4)}, resume=True, **options)
 

@@ -48,10 +48,10 @@ def sweep_in_chunks(size: int, scenario: object, packs: bool = True, **arguments
 
 def assert_same(found: object, expected: Sweep) -> None:
     assert isinstance(found, Sweep)
-    assert found.summary.as_dict() == expected.summary.as_dict()
+    assert found._summary.as_dict() == expected._summary.as_dict()
     for table in STORED:
-        found_rows = found.summaries[0]._tables.select(table)
-        expected_rows = expected.summaries[0]._tables.select(table)
+        found_rows = found._summaries[0]._tables.select(table)
+        expected_rows = expected._summaries[0]._tables.select(table)
         assert list(found_rows) == list(expected_rows)
     assert_frame_equal(found.runs, expected.runs, check_exact=True)
 
@@ -85,7 +85,7 @@ def test_showing_a_sweep_neither_unpacks_all_rows_nor_parses_all_checks(
     monkeypatch.setattr(Summary, "rows", Mock(side_effect=AssertionError))
     monkeypatch.setattr("analysis.summary.chunks.aggregate_runs", Mock(side_effect=AssertionError))
 
-    sweep.summary.as_dict()
+    sweep._summary.as_dict()
     sweep.plot(tmp_path / "plot.svg")
     assert sweep.result(sweep.leader_changes.iloc[-1]).seed == SEEDS - 1
 

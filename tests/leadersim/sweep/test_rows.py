@@ -145,7 +145,7 @@ def test_a_saved_sweep_is_read_unchanged_and_never_overwritten(sweep: Sweep, tmp
     loaded = leadersim.read(tmp_path / "saved")
 
     assert isinstance(loaded, Sweep)
-    assert loaded.summary.as_dict() == sweep.summary.as_dict()
+    assert loaded._summary.as_dict() == sweep._summary.as_dict()
     for ours, theirs in zip(list_tables(sweep), list_tables(loaded), strict=True):
         pd.testing.assert_frame_equal(ours, theirs)
     assert list(pd.read_parquet(tmp_path / "saved/runs")) == list(sweep.table("runs"))

@@ -24,7 +24,7 @@ def sweep(**arguments: Any) -> leadersim.Sweep:
 def test_floats_are_labelled_with_units_and_come_back_as_numbers() -> None:
     result = sweep(vary={"timeout": np.linspace(0.1, 0.3, 3)})
 
-    assert [summary.varied["timeout"] for summary in result.summaries] == ["100ms", "200ms", "300ms"]
+    assert [summary.varied["timeout"] for summary in result._summaries] == ["100ms", "200ms", "300ms"]
     assert result.runs["timeout"].tolist() == [0.1, 0.2, 0.3]
 
 
@@ -49,7 +49,7 @@ def test_a_column_of_the_results_can_be_varied_again(
 def test_whole_floats_are_counts_even_where_nodes_stands_for_another_setting() -> None:
     result = sweep(protocols=["redis-sentinel"], vary={"nodes": np.linspace(2, 4, 2)})
 
-    assert [summary.varied["nodes"] for summary in result.summaries] == ["2", "4"]
+    assert [summary.varied["nodes"] for summary in result._summaries] == ["2", "4"]
     assert [values["protocol"]["replicas"] for values in result.scenarios.values()] == [1, 3]
 
 

@@ -22,7 +22,7 @@ def run_six_seconds(protocol: str, keys: str) -> Result:
 
 
 def fields_of(result: Any, code: str, field: str) -> list[Any]:
-    return [each.fields[field] for each in result.summary.findings if each.code == code]
+    return [each.fields[field] for each in result.findings if each.code == code]
 
 
 def fault(text: str, duration: str = "") -> str:
@@ -174,7 +174,7 @@ def test_one_list_of_accepted_deviations_serves_a_comparison() -> None:
     def compare(**keys: object) -> list[str]:
         comparison = leadersim.compare(
             scenario | keys, ["raft", "zookeeper-ensemble"], seeds=1, jobs=1
-        ).summary
+        )._summary
         assert isinstance(comparison, Comparison)
         return [summary.status for summary in comparison.summaries]
 
@@ -256,7 +256,7 @@ def test_an_accepted_limit_of_the_model_qualifies_a_comparison() -> None:
     )
     comparison = leadersim.compare(
         scenario | {"workload": "database-primary", "accept": "slow-disk"}, ["raft", ETCD], seeds=2, jobs=1
-    ).summary
+    )._summary
 
     assert isinstance(comparison, Comparison)
     assert [each.place for each in comparison.findings if each.code == "model-limit"] == [ETCD]

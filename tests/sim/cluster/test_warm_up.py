@@ -113,7 +113,7 @@ def test_split_brain_in_the_warm_up_counts_also_in_a_saved_run(tmp_path: Path) -
     result = run_warmed_up(protocol="bully", network={"latency": "2s"}, warm_up="30s")
     assert result.metrics.facts.split_brain[0].to_ns < 0
     result.write(tmp_path / "run")
-    assert leadersim.read(tmp_path / "run").summary.findings == result.summary.findings
+    assert leadersim.read(tmp_path / "run").findings == result.findings
 
 
 @pytest.mark.parametrize("written", [True, "-1s", "automatic"])

@@ -23,7 +23,7 @@ def run_with_drift(drift: str, *faults: dict[str, Any], **parts: Any) -> leaders
 
 
 def list_codes(result: leadersim.Result) -> set[str]:
-    return {finding.code for finding in result.summary.findings}
+    return {finding.code for finding in result.findings}
 
 
 def test_a_clock_is_slow_from_an_election_until_a_crash_and_never_jumps() -> None:

@@ -24,7 +24,7 @@ def list_records(result: Result, kind: type) -> list[Any]:
 
 
 def list_codes(result: Result) -> set[str]:
-    return {finding.code for finding in result.summary.findings}
+    return {finding.code for finding in result.findings}
 
 
 @pytest.mark.parametrize(

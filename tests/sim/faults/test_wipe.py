@@ -31,7 +31,7 @@ def run_small_world(faults: list[dict[str, Any]], **parts: Any) -> leadersim.Res
 
 
 def codes(result: leadersim.Result) -> set[str]:
-    return {finding.code for finding in result.summary.findings}
+    return {finding.code for finding in result.findings}
 
 
 def test_the_process_ends_and_the_disk_is_empty() -> None:

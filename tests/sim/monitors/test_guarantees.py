@@ -235,7 +235,7 @@ def test_the_verdict_tells_a_bug_from_a_violation_beyond_the_assumptions() -> No
     assert outside.verdict.status == "pass"
     assert [found.property for found in outside.violations] == ["exclusive_leadership"]
     assert inside.verdict.status == "fail"
-    evidence = finding_of(inside.summary, "invariant-violated").fields["evidence"]
+    evidence = finding_of(inside._summary, "invariant-violated").fields["evidence"]
     assert "within must_tolerate, but beyond the protocol's assumptions: pause" in evidence
 
 

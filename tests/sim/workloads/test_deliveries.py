@@ -251,6 +251,6 @@ def test_configurations_at_a_slightly_slower_pace_are_no_outage() -> None:
 
 
 def test_the_verdict_names_anomalies_that_came_without_downtime() -> None:
-    summary = simulate("job-scheduler", clocks={"offset": "400ms"}).summary
+    summary = simulate("job-scheduler", clocks={"offset": "400ms"})._summary
 
     assert "early jobs" in summary.as_dict()["text"]["conclusion"]["text"]

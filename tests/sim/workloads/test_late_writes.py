@@ -38,7 +38,7 @@ def isolated(
 
 def codes(result: Result) -> set[str]:
     """Return the codes of the findings."""
-    return {finding.code for finding in result.summary.findings}
+    return {finding.code for finding in result.findings}
 
 
 @pytest.mark.parametrize("name", WORKLOADS)

@@ -39,9 +39,7 @@ def test_clients_allow_for_the_latency_or_the_run_says_that_they_cannot() -> Non
     workload = DATABASE | {"rate": "5/s"}
 
     assert run_workload({"name": "raft", "timeout": "4s"}, workload, **keys).metrics["availability"] == 1
-    assert "impatient-clients" in [
-        finding.code for finding in run_workload(LEASE, workload, **keys).summary.findings
-    ]
+    assert "impatient-clients" in [finding.code for finding in run_workload(LEASE, workload, **keys).findings]
     assert (
         run_workload(LEASE, workload | {"deadline": "2s"}, client_timeout="2s", **keys).metrics[
             "availability"
@@ -55,7 +53,7 @@ def test_a_new_leader_whose_handshakes_take_too_long_gets_advice_that_helps() ->
     crash = {"at": "1s", "crash": "leader"}
     keys = {"network": {"latency": "300ms"}, "warm_up": "auto", "duration": "20s", "faults": [crash]}
     impatient = run_workload({"name": "lease", "timeout": "4s"}, "external-store", **keys)
-    (advice,) = (each for each in impatient.summary.findings if each.code == "impatient-clients")
+    (advice,) = (each for each in impatient.findings if each.code == "impatient-clients")
     assert impatient.scenario is not None
 
     patient = leadersim.run(impatient.scenario, seed=1, overrides=advice.fields["set"])
@@ -121,7 +119,7 @@ def test_under_latency_downtime_meets_a_limit_only_with_a_workload() -> None:
     scenario["expect"] = {"downtime": "< 8s"}
     writes = {"workload": {"name": "external-store", "fenced": True}}
     without, with_writes = (
-        leadersim.compare(scenario | keys, ["raft", "lock-server"], seeds=2, jobs=1).summary
+        leadersim.compare(scenario | keys, ["raft", "lock-server"], seeds=2, jobs=1)._summary
         for keys in ({}, writes)
     )
 

@@ -31,12 +31,12 @@ def database_scenario(
 
 def test_clients_that_stay_with_the_old_primary_lose_all_its_writes() -> None:
     result = leadersim.run(database_scenario(CUT_FROM_REPLICA))
-    writes = figures_of(result.summary)["writes"]
+    writes = figures_of(result._summary)["writes"]
     assert result.metrics["lost_writes"] == pytest.approx(100, abs=2)  # from the partition to the demotion
     assert result.metrics["lost_write_period"] == pytest.approx(10, abs=0.25)
     assert result.metrics["split_brain_time"] == pytest.approx(5)
     assert result.verdict.status == "fail"
-    assert result.summary._main_finding == finding_of(result.summary, "lost-write")
+    assert result._summary._main_finding == finding_of(result._summary, "lost-write")
     assert result.metrics["election_time"] == 5
     assert result.metrics["failover_time"] == pytest.approx(10.1, abs=0.1)  # the first write after 20 s
     assert result.metrics["downtime"] == pytest.approx(0.1, abs=0.1)
@@ -81,7 +81,7 @@ def test_an_isolated_primary_loses_nothing_and_the_user_is_told_why() -> None:
     result = leadersim.run(isolated)
     assert result.metrics["lost_writes"] == 0
     assert result.metrics["failover_time"] == pytest.approx(4.9, abs=0.35)
-    assert "fault-effect" in codes(result.summary)
+    assert "fault-effect" in codes(result._summary)
 
 
 @pytest.mark.parametrize("setting", [{"reads": "50%"}, {"fenced": True}])
@@ -161,4 +161,4 @@ def test_the_first_primary_does_not_wait_for_a_rare_write() -> None:
 def test_a_request_that_happens_to_meet_the_failover_is_no_finding(seed: int) -> None:
     """With about five requests in a run, each that fails is a fifth of them."""
     rare = database_scenario({"at": "12s", "power_off": "n1"}, rate="12/min", arrival="poisson", clients=1)
-    assert serious_codes(leadersim.run(rare, seed=seed).summary) == []
+    assert serious_codes(leadersim.run(rare, seed=seed)._summary) == []

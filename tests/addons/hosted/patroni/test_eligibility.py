@@ -69,8 +69,8 @@ def test_a_right_refusal_is_explained_and_is_no_failure(
     refused = incident(*faults, **settings)
 
     assert refused.status == "inconclusive"
-    assert named in finding_of(refused.summary, "failover-impossible").fields["reason"]
-    assert "recovery-overdue" not in codes(refused.summary)
+    assert named in finding_of(refused._summary, "failover-impossible").fields["reason"]
+    assert "recovery-overdue" not in codes(refused._summary)
     if cure:
         cured = incident(*faults, **settings | cure)
         assessed = [record for record in cured.records if type(record) is ElectionAssessed]
@@ -84,7 +84,7 @@ def test_a_right_refusal_is_explained_and_is_no_failure(
 def test_only_an_asynchronous_failover_gets_the_note_on_lost_writes(mode: str) -> None:
     result = incident(at(30, power_off="n1"), synchronous_mode=mode)
 
-    assert ("asynchronous-replication" in codes(result.summary)) == (mode == "false")
+    assert ("asynchronous-replication" in codes(result._summary)) == (mode == "false")
 
 
 @pytest.mark.parametrize(

@@ -237,7 +237,7 @@ def test_the_log_names_the_member_that_defeats_failsafe_mode_and_does_not_repeat
 def test_a_finding_names_the_tag_of_the_only_standby() -> None:
     config = {"etcd3": {}, "tags": {"nofailover": True}}
     result = run(short({"at": "8s", "power_off": "leader"}, duration="10s", nodes=2, config=config))
-    reason = finding_of(result.summary, "failover-impossible").fields["reason"]
+    reason = finding_of(result._summary, "failover-impossible").fields["reason"]
 
     assert reason.endswith("No replica that may be promoted is running (nofailover: n2).")
 
@@ -259,4 +259,4 @@ def test_a_wiped_standby_is_not_promoted() -> None:
     )
     result = run(short(*faults, nodes=2, duration="20s"))
 
-    assert "was wiped" in finding_of(result.summary, "failover-impossible").fields["reason"]
+    assert "was wiped" in finding_of(result._summary, "failover-impossible").fields["reason"]

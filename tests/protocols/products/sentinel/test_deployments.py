@@ -27,7 +27,7 @@ def with_faults_at_3_s(*faults: dict[str, Any], rate: str = "2/s", **settings: A
 
 
 def summary(fault: dict[str, Any], **settings: Any) -> leadersim.Summary:
-    return leadersim.run(with_faults_at_3_s(fault, **settings)).summary
+    return leadersim.run(with_faults_at_3_s(fault, **settings))._summary
 
 
 @pytest.mark.slow
@@ -54,7 +54,7 @@ def test_sentinels_that_notice_a_failure_too_late_rightly_promote_nobody(
 ) -> None:
     """A replica may have been without its master for ten times down-after-milliseconds, here 20 s."""
     faults = {"crash": "servers", "restart_after": f"{absent_s}s"}, {"crash": "n1"}
-    found = leadersim.run(with_faults_at_3_s(*faults)).summary
+    found = leadersim.run(with_faults_at_3_s(*faults))._summary
 
     assert ("failover-impossible" not in codes(found)) == is_promoted
     assert "recovery-overdue" not in codes(found)
@@ -76,7 +76,7 @@ def test_a_comparison_says_whose_replication_can_lose_writes() -> None:
     result = leadersim.compare(
         with_faults_at_3_s({"crash": "leader"}), ["redis-sentinel", "raft"], seeds=1, jobs=1
     )
-    assert finding_of(result.summary, "asynchronous-replication").place == "redis-sentinel"
+    assert finding_of(result._summary, "asynchronous-replication").place == "redis-sentinel"
 
 
 def test_a_failover_does_not_wait_for_a_rare_write() -> None:
