@@ -148,3 +148,12 @@ TIMES = ("election_time", "failover_time", "handover_time")
 """
 TIMES_OF_REPLACEMENT = ("election_time", "failover_time")
 """Those that cover failures, and so also limit the wait for a failed leader that is not replaced."""
+
+
+def select_changes(changes: Sequence[LeaderChange], metric: str) -> Sequence[LeaderChange]:
+    """Return the changes that a metric covers."""
+    if metric == "failover_time":
+        return [change for change in changes if not change.planned]
+    if metric == "handover_time":
+        return [change for change in changes if change.graceful]
+    return changes

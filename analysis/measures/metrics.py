@@ -23,6 +23,7 @@ from typing import TypeVar, get_args
 from analysis.formatting import format_value
 from analysis.measures import linearizability
 from analysis.measures.distribution import Observed, longest_of
+from analysis.measures.election_time import select_changes
 from analysis.measures.facts import Facts
 from analysis.measures.outages import find_recovery_timeouts
 from analysis.measures.timeline import Interval, Timeline, overlap_ns, total_ns
@@ -135,7 +136,7 @@ def failover_time(facts: Facts) -> Measurement:
 
     A leader that exits without handing over has failed too, even if it was stopped gracefully.
     """
-    return longest_of(change.failover for change in facts.leader_changes if not change.planned)
+    return longest_of(change.failover for change in select_changes(facts.leader_changes, "failover_time"))
 
 
 @metric("handover_time", unit="seconds", censored=True)
@@ -144,7 +145,7 @@ def handover_time(facts: Facts) -> Measurement:
 
     It includes the stops at which the program hands nothing over, since those are the slow ones.
     """
-    return longest_of(change.failover for change in facts.leader_changes if change.graceful)
+    return longest_of(change.failover for change in select_changes(facts.leader_changes, "handover_time"))
 
 
 @metric("acquire_time", unit="seconds", censored=True)

@@ -6,7 +6,7 @@ from collections.abc import Sequence
 from operator import attrgetter
 
 from analysis.measures import linearizability
-from analysis.measures.election_time import TIMES
+from analysis.measures.election_time import TIMES, select_changes
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import HEADLINE_ANOMALIES, anomaly_metric
 from leadersim._explain.chain import Subject
@@ -29,7 +29,8 @@ def subject_of(facts: Facts, name: str) -> Subject | None:
     incidents = _list_incidents(facts, name.removeprefix(VIOLATION_PREFIX))
     if incidents is not None:
         return next(iter(incidents), None)
-    longest_change = max(facts.leader_changes, key=lambda each: each.to_ns - each.from_ns, default=None)
+    changes = select_changes(facts.leader_changes, name)
+    longest_change = max(changes, key=lambda each: each.to_ns - each.from_ns, default=None)
     longest_outage = max(facts.outages, key=attrgetter("duration_ns"), default=None)
     if name in _OF_CHANGES:
         return longest_change or longest_outage

@@ -8,8 +8,7 @@ from typing import Any
 
 import pytest
 
-from analysis.checks import CheckResult, check_percentile
-from analysis.measures.distribution import Distribution, Observed
+from analysis.checks import CheckResult, Outcome, check_percentile
 from analysis.measures.metrics import Metrics
 from analysis.result import Result
 from analysis.sweep import gather
@@ -282,7 +281,7 @@ def check_median(events: Sequence[Record], text: str) -> tuple[str, float | None
     return check.outcome, check.observed
 
 
-def test_a_percentile_is_the_largest_of_any_fault() -> None:
+def test_a_percentile_is_over_the_longest_election_of_each_run() -> None:
     """The first fault is followed by elections of 2, 3 and 9, and the second by one of 5."""
     events = list(SERVICE)
     for term, (number, duration) in enumerate([(0, 2), (0, 3), (0, 9), (1, 5)], start=1):
@@ -290,29 +289,37 @@ def test_a_percentile_is_the_largest_of_any_fault() -> None:
         events += [*crash_fault(at, "a", term, number), Started(at, "a", term)]
         events += elected(at + duration, "a", term + 1)
 
-    assert check_median(events, "election_time < 6e-9") == ("ok", 5e-9)
-
-
-def test_a_percentile_does_not_pool_a_blocked_change_with_the_others() -> None:
-    """The same fault is followed by elections of 2, 3 and 9. The last has to wait for a majority."""
-    events = list(SERVICE)
-    for term, (down, duration) in enumerate([(0, 2), (0, 3), (7, 9)], start=1):
-        at = 20 * term
-        events += [*crash_fault(at, "a", term), *crash(at, "b")]
-        events += [Started(at + down, node, term) for node in "ab"]
-        events += elected(at + duration, "a", term + 1)
-
     assert check_median(events, "election_time < 6e-9") == ("failed", 9e-9)
 
 
-def test_a_rare_group_with_too_few_runs_for_a_median_is_checked_by_its_maximum() -> None:
-    usual = Distribution("", "seconds", {seed: [Observed(1)] for seed in range(5)}, fault=0)
-    blocked = Distribution("", "seconds", {0: [Observed(1)], 1: [Observed(60)]}, fault=0, blocked=True)
-    condition = replace(line("election_time < 5"), percentile="p50")
-    of_runs = [CheckResult(condition.name, "expect", "ok")] * 5
+def check_values(text: str, percentile: str, values: Sequence[float], handovers: int = 0) -> CheckResult:
+    """Check a percentile of runs with these values. The first `handovers` of them had no failover."""
+    condition = replace(line(text), percentile=percentile)
+    of_runs = []
+    for seed, value in enumerate(values):
+        outcome: Outcome = "ok" if condition.holds(value) else "failed"
+        check = CheckResult(condition.name, "expect", outcome, observed=value)
+        of_runs.append(check._replace(is_handover=seed < handovers))
+    return check_percentile(condition, of_runs)
 
-    check = check_percentile(condition, of_runs, [usual, blocked])
-    assert (check.outcome, check.observed) == ("failed", 60)
+
+def test_a_p95_is_the_57th_of_60_runs_counted_from_the_best() -> None:
+    values = [number / 100 for number in range(1, 61)]
+
+    assert check_values("downtime < 1", "p95", values).observed == 0.57
+    assert check_values("availability > 0.01", "p95", values).observed == 0.04
+    assert check_values("downtime < 1", "p95", values[:59]).reason == "too-few-runs"
+
+
+@pytest.mark.parametrize(
+    ("limit", "handovers", "outcome"), [(1, 3, "unknown"), (0.01, 3, "failed"), (1, 0, "ok"), (1, 5, "ok")]
+)
+def test_runs_with_only_handovers_cannot_make_up_for_slow_failovers(
+    limit: float, handovers: int, outcome: str
+) -> None:
+    check = check_values(f"election_time < {limit}", "p50", [0.05, 0.05, 0.05, 3, 3], handovers)
+
+    assert check.outcome == outcome
 
 
 @pytest.mark.parametrize(("limit", "status"), [("<= 15e-9", "pass"), ("< 15e-9", "fail")])
@@ -333,7 +340,7 @@ FAILOVER = [*crash_fault(40, "a", 1), *elected(49, "b", 2)]
         ("downtime < 1", None), ("downtime < 9e-9", False), ("downtime >= 9e-9", True),
         ("availability >= 0.8", None), ("availability >= 0.95", False), ("availability < 0.95", True),
         ("outages == 1", None), ("outages == 0", False), ("longest_outage < 1", None),
-        ("no_leader_share < 0.2", True), ("failover_time < 1", True),
+        ("gaps.claimed.total < 1", True), ("failover_time < 1", True),
     ],
 )  # fmt: skip
 def test_without_a_workload_a_slow_network_may_hide_further_outages(text: str, ok: bool | None) -> None:

@@ -15,41 +15,19 @@ from analysis.confidence import Estimate, is_rarer, mean, proportion, quantile
 
 def test_the_limits_of_a_median_are_those_of_the_sign_test() -> None:
     """Published for 20 values: the 6th and the 15th (Conover, table A3)."""
-    assert quantile([[float(i)] for i in range(1, 21)], 0.5) == Estimate(10, 6, 15)
+    assert quantile(range(1, 21), 0.5) == Estimate(10, 6, 15)
 
 
 def test_a_median_has_limits_from_six_lengths_on() -> None:
     """Five values lie on one side of the median in 2 of 32 cases."""
-    assert quantile([[1], [2], [3], [4], [5]], 0.5) == Estimate(3)
-    assert quantile([[1], [2], [3], [4], [5], [6]], 0.5) == Estimate(3, 1, 6)
+    assert quantile([1, 2, 3, 4, 5], 0.5) == Estimate(3)
+    assert quantile([1, 2, 3, 4, 5, 6], 0.5) == Estimate(3, 1, 6)
 
 
 @pytest.mark.parametrize(("runs", "known"), [(367, False), (368, True)])
 def test_a_high_percentile_has_an_upper_limit_only_if_enough_was_seen(runs: int, known: bool) -> None:
     """All of n values are below the p99 in 0.99^n of cases: in 2.5 % from 368 on."""
-    assert (quantile([[float(i)] for i in range(runs)], 0.99).high is not None) is known
-
-
-def test_a_run_that_says_the_same_ten_times_counts_once() -> None:
-    """Repeating the value of a run does not narrow the interval, but further values that differ do."""
-    once = quantile([[float(i)] for i in range(40)], 0.5)
-    alike = quantile([[float(i)] * 10 for i in range(40)], 0.5)
-    mixed = quantile([[float((i + 4 * k) % 40) for k in range(10)] for i in range(40)], 0.5)
-
-    assert alike.value == once.value == mixed.value
-    assert _width(alike) >= _width(once) > _width(mixed)
-
-
-def _width(estimate: Estimate) -> float:
-    assert estimate.low is not None
-    assert estimate.high is not None
-    return estimate.high - estimate.low
-
-
-def test_runs_without_a_loss_do_not_count() -> None:
-    """An empty run adds no duration of 0, and a single run gives no confidence limits."""
-    assert quantile([[1.0], [], [3.0], []], 0.5) == Estimate(1.0)
-    assert quantile([[float(i) for i in range(100)]], 0.5) == Estimate(49.0)
+    assert (quantile(range(runs), 0.99).high is not None) is known
 
 
 def test_a_mean_has_an_interval_from_a_hundred_runs_on() -> None:
@@ -98,12 +76,11 @@ RARE = 0.05
 """The share of losses that last 3 to 8 s; the others last some 0.2 s."""
 
 
-def drawn(rng: np.random.Generator, runs: int, per_run: int) -> list[list[float]]:
-    """Return lengths of losses. Those of one run have half of their variance in common."""
-    common, own = rng.normal(size=(runs, 1)), rng.normal(size=(runs, per_run))
-    usual = 0.2 * np.exp(0.3 * (common + own) / math.sqrt(2))
-    found = np.where(rng.random((runs, per_run)) < RARE, rng.uniform(3, 8, (runs, per_run)), usual)
-    return [[float(length) for length in run] for run in found]
+def drawn(rng: np.random.Generator, runs: int) -> list[float]:
+    """Return the length of a loss for each run."""
+    usual = 0.2 * np.exp(0.3 * rng.normal(size=runs))
+    found = np.where(rng.random(runs) < RARE, rng.uniform(3, 8, runs), usual)
+    return [float(length) for length in found]
 
 
 def held(estimates: Sequence[Estimate], truth: float) -> float:
@@ -119,12 +96,10 @@ def chance(repetitions: int) -> float:
 
 @REPETITIONS
 @pytest.mark.parametrize("runs", [20, 100, 400])
-@pytest.mark.parametrize("per_run", [1, 5])
-def test_the_interval_of_a_median_holds_in_95_percent(runs: int, per_run: int, repetitions: int) -> None:
-    """The coverage holds with one duration per run, and with five that are correlated."""
+def test_the_interval_of_a_median_holds_in_95_percent(runs: int, repetitions: int) -> None:
     rng = np.random.default_rng(1)
     truth = 0.2 * math.exp(0.3 * NormalDist().inv_cdf(0.5 / (1 - RARE)))
-    found = [quantile(drawn(rng, runs, per_run), 0.5) for _ in range(repetitions)]
+    found = [quantile(drawn(rng, runs), 0.5) for _ in range(repetitions)]
 
     assert held(found, truth) >= 0.95 - chance(repetitions)
 
@@ -135,7 +110,7 @@ def test_the_interval_of_a_mean_holds_in_93_to_98_percent(runs: int, repetitions
     """The values are skewed: five runs in a hundred have a long outage."""
     rng = np.random.default_rng(1)
     truth = (1 - RARE) * 0.2 * math.exp(0.3**2 / 2) + RARE * 5.5
-    found = [mean([length for (length,) in drawn(rng, runs, 1)]) for _ in range(repetitions)]
+    found = [mean(drawn(rng, runs)) for _ in range(repetitions)]
 
     assert 0.93 - chance(repetitions) <= held(found, truth) <= 0.98 + chance(repetitions)
 

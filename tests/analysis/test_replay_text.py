@@ -8,10 +8,11 @@ from pathlib import Path
 import pytest
 
 import leadersim
+from analysis.summary.summary import Summary
 
 
 def test_a_summary_puts_the_seed_into_the_text() -> None:
-    summary = leadersim.Summary("toy", "raft", replay="./simulate --seed 1 -v")
+    summary = Summary("toy", "raft", replay="./simulate --seed 1 -v")
 
     assert summary.replay(27) == "./simulate --seed 27 -v"
 

@@ -136,7 +136,7 @@ def test_harm_that_the_scenario_expects_passes(folder: Path) -> None:
         "  split_brain_incidents: '>= 1'\n  stale_writes: '>= 0'\n  lost_writes: '>= 0'\n"
     )
     (folder / "one.yaml").write_text(unsafe)
-    (folder / "many.yaml").write_text(unsafe + "  failover_time.max: < 30s\n")
+    (folder / "many.yaml").write_text(unsafe + "  failover_time: < 30s\n")
     (folder / "test_it.py").write_text("def test_it(simulate):\n    simulate('one.yaml')\n")
     done = pytest_in(folder, "--seeds", "2", "-rP")
 

@@ -76,3 +76,27 @@ def test_a_removed_example_or_option_is_not_mistaken_for_a_typo(
 ) -> None:
     assert status(["run", *arguments.split()]) == 2
     assert "version 7.0 removed" in " ".join(capsys.readouterr().err.split())
+
+
+@pytest.mark.parametrize(
+    ("name", "advice"),
+    [
+        ("availability.max", "did you mean 'availability'"),
+        ("max_downtime", "did you mean 'downtime'"),
+        ("no_leader_share.p90", "7.0; use 'availability'"),
+        ("gaps.effective.longest", "7.0; use 'outages'"),
+    ],
+)
+def test_a_removed_metric_or_suffix_is_refused_with_its_replacement(name: str, advice: str) -> None:
+    with pytest.raises(ScenarioError, match=advice):
+        leadersim.load({"duration": "10s", "protocol": "raft", "expect": {name: 0}})
+
+
+def test_the_summaries_of_results_are_refused_with_their_replacement() -> None:
+    scenario = {"duration": "1s", "protocol": "raft"}
+    sweep = leadersim.sweep(scenario, seeds=1, jobs=1)
+    removed = [(sweep, "summary"), (sweep, "summaries"), (sweep.result(), "summary")]
+
+    for owner, name in removed:
+        with pytest.raises(AttributeError, match=r"removed in version 7\.0\. \w"):
+            getattr(owner, name)

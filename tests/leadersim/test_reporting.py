@@ -11,6 +11,7 @@ import pytest
 
 import leadersim
 from analysis import tables
+from analysis.summary.summary import Summary
 from leadersim import plots
 from leadersim._cli import status
 from leadersim.errors import UserError
@@ -22,7 +23,7 @@ SCENARIO: dict[str, Any] = {
     "duration": "2s",
     "protocol": {"name": "raft", "nodes": 3},
     "faults": [{"at": "1s", "crash": "leader"}],
-    "expect": {"failover_time.max": "< 1ms"},
+    "expect": {"failover_time": "< 1ms"},
 }
 
 
@@ -134,7 +135,7 @@ def test_an_interrupted_comparison_does_not_pass(tmp_path: Path) -> None:
         part.unlink()
 
     assert "NOT FINISHED  Only 2 of 4 planned runs" in str(read(tmp_path))
-    assert isinstance(read(tmp_path)._summary, leadersim.Summary)
+    assert isinstance(read(tmp_path)._summary, Summary)
 
 
 @pytest.mark.parametrize("name", sorted({*plots.__all__} - {"save"}))

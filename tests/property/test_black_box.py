@@ -36,7 +36,7 @@ ONE_DEAL = max(len(PROTOCOLS), len(FAULTS))
 """So many consecutive scenarios are dealt each protocol and each kind of fault."""
 INTERVALS = {"job-scheduler": "interval", "config-updates": "interval", "rate-limiter": "window"}
 """The workloads whose arrivals are due at intervals, each with the parameter that sets them."""
-FIGURES = ("election_time", "failover_time", "split_brain_time", "downtime", "outages", "one_leader_share")
+FIGURES = ("election_time", "failover_time", "split_brain_time", "downtime", "outages", "split_brain_share")
 
 # Scenarios ---------------------------------------------------------------------------------------
 
@@ -236,21 +236,6 @@ def sees_everything(written: Written, box: BlackBox) -> bool:
     return only_kills and not (has_log(written) or releases_lock(written) or is_fenced_off)
 
 
-def check_shares(written: Written, result: Result, box: BlackBox) -> None:
-    """The shares of time add up to 1, and there is no leader at least while nobody claims to be one."""
-    if not (counted := counted_ns(box)):
-        return
-    shares = [figure(result, f"{name}_share") for name in ("no_leader", "one_leader", "split_brain")]
-    measured_s = shares[0] * (counted[1] - counted[0]) / 1e9
-    unclaimed_s = box.seconds(lambda period: not period.leaders, *counted)
-
-    assert min(shares) >= 0
-    assert sum(shares) == pytest.approx(1)
-    assert releases_lock(written) or measured_s >= unclaimed_s - ROUNDING_S
-    if sees_everything(written, box):
-        assert measured_s == pytest.approx(unclaimed_s, abs=ROUNDING_S)
-
-
 def check_outages(written: Written, result: Result, box: BlackBox) -> None:
     """Whenever a client fails for longer than its timeout, that lies within one listed outage."""
     if not (counted := counted_ns(box)):
@@ -282,7 +267,6 @@ CHECKS = (
     check_every_change_is_timed,
     check_election_after_a_halt,
     check_downtime,
-    check_shares,
     check_outages,
     check_confirmations,
 )
@@ -291,10 +275,6 @@ KNOWN_DIFFERENCES = {
     "test_results_agree_with_the_oracle[halted-13]": (
         "Five nodes of a naive recipe lead a rate limiter at once. The oracle finds 2.1 s without "
         "admissions, but the downtime covers only the 1.5 s for which the newest leader is paused."
-    ),
-    "test_clock_step_of_a_millisecond_changes_no_figure[14]": (
-        "A naive recipe replaces leaders before any fault. If a fault has begun by then, even a harmless "
-        "one, a later change is timed from its guessed cause instead of from the last contact."
     ),
 }
 """Generated scenarios whose results are known to be wrong. Their runs fail anyway, because of split brain."""

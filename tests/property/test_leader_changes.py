@@ -191,10 +191,10 @@ def test_workload_does_not_change_the_election_time(protocol: str, is_whole: boo
 
 
 def distribution(written: Written, seeds: int) -> list[float]:
-    """Return the election times after the first entry of `faults:` that a sweep takes percentiles of."""
-    summary = leadersim.sweep(leadersim.from_dict(written), seeds=seeds, jobs=1)._summaries[0]
-    (row,) = (row for row in summary.times("election_time") if row.fault == 0 and not row.from_last_contact)
-    return [observed.value for observed in row.observations]
+    """Return the times of the elections that the first entry of `faults:` caused directly."""
+    changes = leadersim.sweep(leadersim.from_dict(written), seeds=seeds, jobs=1).leader_changes
+    direct = changes.query("fault == 0 and not from_last_contact")
+    return sorted(direct["election_time"].fillna(direct["election_time_at_least"]))
 
 
 def agree(ours: list[float], theirs: list[float]) -> bool:

@@ -17,7 +17,7 @@ from tests.support.answers import serious_codes
 
 Entry = dict[str, Any]
 
-PROTOCOLS = [name for name in registry.BUILT_IN if not registry.get(name)._summary.startswith("UNSAFE")]
+PROTOCOLS = [name for name in registry.BUILT_IN if not registry.get(name).summary.startswith("UNSAFE")]
 WORKLOADS = [None, *workloads.BUILT_IN]
 NETWORKS: list[Entry] = [{}, {"latency": {"uniform": ["1ms", "3ms"]}}]
 LOCK_SERVICES = {"consul-lock", "lease", "etcd", "lock-server", "zk-create-watch", "zookeeper"}

@@ -9,7 +9,8 @@ from typing import Any
 import yaml
 
 import leadersim
-from leadersim import Scenario, Summary
+from analysis.summary.summary import Summary
+from leadersim import Scenario
 from tests.support.paths import ROOT
 
 Written = dict[str, Any]

@@ -72,7 +72,7 @@ def test_a_symptom_tells_its_bug_from_another_failure(symptom: Any, with_it: Any
 @pytest.mark.slow
 def test_the_pages_are_up_to_date() -> None:
     """`python -m validation.bugs.page` renews them."""
-    assert with_sections(page.SUMMARY, page._summary) == page.SUMMARY.read_text("utf-8")
+    assert with_sections(page.SUMMARY, page.summary) == page.SUMMARY.read_text("utf-8")
     assert with_sections(page.DETAILS, page.bugs, page.models) == page.DETAILS.read_text("utf-8")
 
 

@@ -141,16 +141,6 @@ def test_a_comparison_names_the_timeout_of_clients_that_costs_downtime() -> None
     assert ["client_timeout" in str(comparison) for comparison in (fast, slow)] == [False, True]
 
 
-def test_a_rare_cause_does_not_decide_the_typical_election_time() -> None:
-    rare = failover(4 * S, number=1)
-    summary = summary_of([failover(S), failover(S), failover(S), rare].__getitem__, 4, faults=("a", "b"))
-
-    assert (summary.typical("election_time"), summary.percentile("election_time", "p50")) == (
-        (1, False),
-        (4, False),
-    )
-
-
 @pytest.mark.parametrize(
     ("failover_ns", "status", "count"), [(S, "pass", "3 runs"), (None, "inconclusive", "3 of them")]
 )

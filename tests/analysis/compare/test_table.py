@@ -85,7 +85,6 @@ REELECTED = [*failover(None), Started(4 * S, "n1", 1), *elected(7 * S, "n1", 2)]
         ([BLOCKED], "3.0 s [a]", "made any election impossible"),
         ([REELECTED, failover(3 * S)], "3.0 s [b]", "the same node became leader again"),
         ([REELECTED, failover(3 * S), failover(3 * S)], "3.0 s", None),
-        ([failover(S), failover(3 * S, number=1)], "3.0 s [c]", "several causes"),
     ],
 )
 def test_an_election_time_that_is_no_plain_failover_has_a_footnote(

@@ -161,7 +161,7 @@ def test_only_changes_that_begin_within_the_duration_count(cut_at: int, changes:
 
 
 def test_a_run_reports_its_longest_failure_and_its_longest_handover_separately() -> None:
-    """The crashes take 4 and 9, and the handover 20."""
+    """The crashes take 4 and 9. The handover takes 20, of which 18 pass until the election."""
     metrics = measured(
         *crash_fault(10, "a", 1), Started(11, "a", 1), *elected(14, "b", 2),
         *crash_fault(20, "b", 2), Started(21, "b", 1), *elected(29, "c", 3),
@@ -169,7 +169,7 @@ def test_a_run_reports_its_longest_failure_and_its_longest_handover_separately()
         BecameLeader(58, "a", 4), ReadyToServe(60, "a", 4),
     )  # fmt: skip
 
-    assert (times(metrics), metrics["leader_changes"]) == ((9e-9, 9e-9, 20e-9), 3)
+    assert (times(metrics), metrics["leader_changes"]) == ((18e-9, 9e-9, 20e-9), 3)
 
 
 def test_a_graceful_stop_is_planned_only_if_it_is_the_leader_that_is_stopped() -> None:
@@ -184,7 +184,7 @@ def test_a_graceful_stop_is_planned_only_if_it_is_the_leader_that_is_stopped() -
         LostLeadership(28, "a", 1, "no majority"), Started(30, "b", 1),
     ]  # fmt: skip
 
-    assert times(measured(*leader, *SUCCESSOR)) == (None, None, 33e-9)
+    assert times(measured(*leader, *SUCCESSOR)) == (30e-9, None, 33e-9)
     assert times(measured(*peers, *SUCCESSOR)) == (26e-9, 29e-9, None)
 
 

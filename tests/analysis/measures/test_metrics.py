@@ -10,7 +10,6 @@ from sim.trace.records import (
     AnomalyTotal,
     BecameLeader,
     Campaigned,
-    ClientFailed,
     FirstAnswerReceived,
     LeaderKnown,
     LinksCut,
@@ -56,24 +55,23 @@ SECONDS = {
     "startup_time": 10, "downtime": 27,
     "split_brain_time": 0,
     "stale_leader_time": 17, "stale_leaders.longest": 17,
-    "gaps.effective.longest": 17, "gaps.effective.total": 37,
     "gaps.claimed.longest": 10, "gaps.claimed.total": 16,
     "gaps.with_majority": 27, "gaps.no_majority": 10,
-    "latency.p50": 1, "latency.p99": 9, "latency.longest": 9,
+    "latency.p50": 1, "latency.p99": 9,
 }  # fmt: skip
 """In units of the run. The system is out 0-10, 40-57 and 90-100, in the last without a quorum."""
 NUMBERS = {
     "availability": 0.7, "split_brain_incidents": 0, "lost_writes": 2, "same_term": 0, "failed_writes": 1,
     "outages": 2, "leadership_lost": 2, "recovery_timeouts": 0,
-    "no_leader_share": 0.3, "one_leader_share": 0.7, "split_brain_share": 0,
+    "split_brain_share": 0,
     "messages_per_second": 5e8,
     "not_recovered": 1, "split_votes": 0,
     "leader_changes": 1, "leaderships": 2, "highest_term": 3,
     "stale_leaders": 1, "accepted_writes": 7, "rejected_writes": 1,
-    "gaps.effective": 3, "gaps.claimed": 2,
+    "gaps.claimed": 2,
     "operations": 5, "operations.ok": 3, "operations.fail": 1,
-    "operations.info": 1, "operations.attempts": 8,
-    "messages": 50, "bytes": 900, "disk_syncs": 7,
+    "operations.info": 1,
+    "messages": 50, "bytes": 900,
     "violations": 1, "violations.assumptions_broken": 1,
     "violations.convergence": 1, "violations.log_matching": 2,
 }  # fmt: skip
@@ -150,7 +148,7 @@ def test_a_run_without_a_leader_is_all_downtime() -> None:
     }
     assert (found["downtime"], found["availability"]) == (1e-7, 0)
     assert (found["leader_changes"], found["not_recovered"], found["highest_term"]) == (0, 1, 0)
-    assert (found["gaps.effective"], found["gaps.with_majority"]) == (1, 1e-7)
+    assert (found["gaps.claimed"], found["gaps.with_majority"]) == (1, 1e-7)
     assert (found["stale_leaders.longest"], found["stale_leader_time"]) == (0, 0)
 
 
@@ -169,36 +167,24 @@ def test_the_interval_between_requests_is_that_of_one_client() -> None:
 
 
 @pytest.mark.parametrize(
-    ("events", "none", "several"),
+    ("events", "several"),
     [
         pytest.param(
             [BecameLeader(30, "b", 2), LostLeadership(50, "a", 1, "x"), ReadyToServe(60, "b", 2)],
-            10,
             20,
             id="a rival",
         ),
-        pytest.param([Paused(30, "a"), *elected(40, "b", 2), Resumed(90, "a")], 10, 10, id="a paused leader"),
-        pytest.param(
-            [LostLeadership(30, "a", 1, "released", released=True), *elected(30 + BOUND, "b", 2)],
-            0,
-            0,
-            id="released",
-        ),
-        pytest.param(
-            [LostLeadership(30, "a", 1, "released", released=True)], 70, 0, id="released and overdue"
-        ),
-        pytest.param([LinksCut(30, isolation("a", "k"))], 0, 0, id="one client is cut off"),
-        pytest.param([ClientFailed(90, "k", 30, 90), ClientFailed(90, "l", 30, 90)], 0, 0, id="failures"),
+        pytest.param([Paused(30, "a"), *elected(40, "b", 2), Resumed(90, "a")], 10, id="a paused leader"),
+        pytest.param([LinksCut(30, isolation("a", "k"))], 0, id="one client is cut off"),
     ],
 )
-def test_the_shares_with_no_leader_one_and_several_divide_the_period_of_availability(
-    events: list[Record], none: int, several: int
+def test_the_share_of_split_brain_is_a_part_of_the_period_of_availability(
+    events: list[Record], several: int
 ) -> None:
-    """It lasts from 20 to 100. The shares are not weighted by clients."""
+    """The period lasts from 20 to 100."""
     found = Metrics(run(recorded(*elected(20, "a", 1), *events, clients="kl", rules=TO_ELECT)))
-    shares = found["no_leader_share"], found["one_leader_share"], found["split_brain_share"]
 
-    assert shares == (none / 80, (80 - none - several) / 80, several / 80)
+    assert found["split_brain_share"] == (several / 80)
 
 
 def test_unknown_names_are_refused() -> None:

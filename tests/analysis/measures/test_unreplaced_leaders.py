@@ -11,7 +11,7 @@ from tests.support.verdicts import list_expected
 ISOLATION = "{at: 2s, isolate: leader, for: 25s}"
 
 
-@pytest.mark.parametrize("name", ["election_time", "failover_time", "failover_time.p50", "election_time.max"])
+@pytest.mark.parametrize("name", ["election_time", "failover_time", "failover_time.p50"])
 def test_the_wait_breaks_an_expectation(name: str) -> None:
     result = leadersim.sweep(load(ISOLATION, "timeout=60s", f"expect.{name}=< 5s"), seeds=5, jobs=1)
 
@@ -40,12 +40,13 @@ def test_a_quick_failover_does_not_hide_an_earlier_wait() -> None:
     assert list_expected(result.verdict)[0].observed == pytest.approx(10, abs=0.1)
 
 
-def test_a_few_long_waits_do_not_decide_a_median() -> None:
+def test_short_waits_do_not_make_up_for_long_ones() -> None:
+    """No run has a failover, so only the waits above the limit are values: too few for a median."""
     scenario = load("{at: 2s, isolate: leader, for: 1s..6s}", "timeout=60s", "expect.failover_time.p50=< 5s")
     result = leadersim.sweep(scenario, seeds=20, jobs=1)
 
     assert result.runs["downtime"].median() < 5 < result.runs["downtime"].max()
-    assert result.status == "pass"
+    assert result.status == "inconclusive"
 
 
 @pytest.mark.parametrize("name", ["failover_time", "failover_time.p50"])

@@ -194,12 +194,11 @@ def test_lanes_do_not_call_a_run_without_a_leader_available() -> None:
 
 def test_cdf_does_not_complete_a_failover_that_did_not_end() -> None:
     """One failover takes 0.28 s, and the other has lasted for 5 s when the run ends."""
-    ax = plots.failover_cdf(three_elections(), by="protocol")
+    ax = plots.failover_cdf(three_elections().leader_changes)
     x, y = line(ax)
 
     assert (x[:2], y) == ([0, pytest.approx(0.28)], [0, 0.5, 0.5])
-    assert "raft: median 0.28 s, max > 5.0 s, 1 of 2 not recovered" in texts(ax)
-    assert len(plots.failover_cdf(three_elections()).get_lines()) == 2  # faults are not pooled by default
+    assert "all: median 0.28 s, max > 5.0 s, 1 of 2 not recovered" in texts(ax)
 
 
 def test_failover_phases_has_a_bar_per_phase_and_counts_those_not_recovered() -> None:
@@ -360,17 +359,18 @@ def test_plots_of_availability_show_the_split_brain_that_raises_it() -> None:
     assert "-50%" in cells
 
 
-def test_distribution_has_a_curve_for_the_changes_that_are_timed_from_the_last_contact() -> None:
-    """A follower that returns with a higher term deposes a leader that nothing had impaired."""
-    faults = [{"at": "1s", "isolate": "a follower", "for": "1s"}, {"at": "4s", "crash": "leader"}]
-    scenario = leadersim.from_dict({"schema": 2, "duration": "5s", "protocol": "raft", "faults": faults})
+def test_cdf_has_one_value_for_each_run_and_says_that_it_is_the_longest() -> None:
+    faults = [{"at": "1s", "transfer": "leader"}, {"at": "2s", "crash": "leader"}]
+    sweep = leadersim.sweep({"duration": "5s", "protocol": "etcd-cluster", "faults": faults}, seeds=2, jobs=1)
+    changes = sweep.leader_changes
 
-    legend = texts(plots.failover_cdf(leadersim.run(scenario), "election_time"))
+    ax = plots.failover_cdf(sweep, "election_time")
 
-    assert {text.split(":")[0] for text in legend if "(n = 1)" in text} == {
-        "raft, crash",
-        "raft, isolate, from last contact",
-    }
+    assert line(ax)[0][1:-1] == sorted(changes.groupby("seed")["election_time"].max())
+    assert ax.get_xlabel() == "longest election of each run (s)"
+    for metric, is_planned in (("handover_time", True), ("failover_time", False)):
+        single, _ = line(plots.failover_cdf(changes, metric))
+        assert single[1:-1] == sorted(changes[changes["planned"] == is_planned]["failover_time"])
 
 
 # Names of settings, and what is left out ---------------------------------------------------------
@@ -423,7 +423,7 @@ def test_a_run_with_an_error_is_not_counted_in_a_mean(pauses: Any) -> None:
 def test_the_plots_of_a_report_name_the_setting_and_count_what_they_leave_out(pauses: Any) -> None:
     drawn = _distributions({summary: pauses._summary.name(summary) for summary in pauses._summaries})
 
-    assert "pause duration=1s: this did not occur in 1 of 3 runs" in repr(list(drawn))
+    assert "pause duration=1s: left out 1 run without such a leader change" in repr(list(drawn))
 
 
 @pytest.mark.parametrize(

@@ -50,7 +50,7 @@ def test_a_report_has_the_verdict_the_evidence_and_the_replay_command(result: Re
 
     assert report([result]) == page  # no time of day, no numbers that change
     assert f'class="conclusion {result.verdict.status}"' in page
-    assert "gaps.effective.longest" in page
+    assert "gaps.claimed.longest" in page
     assert result.replay.startswith("leadersim run leader-crash --seed 1 --set ")
     assert result.replay in page
     assert result.digest in page

@@ -11,7 +11,7 @@ from tests.support.handmade_summaries import failover, summary_of
 
 @pytest.mark.parametrize(
     "method",
-    ["values", "lower_bounds", "above_zero", "setting", "runs_with", "mean", "distribution", "typical"],
+    ["values", "lower_bounds", "above_zero", "setting", "runs_with", "mean", "distribution"],
 )
 def test_an_unknown_metric_is_refused(method: str) -> None:
     summary = summary_of(lambda seed: [], runs=1)
@@ -38,9 +38,7 @@ def test_an_unknown_percentile_is_refused(metric: str) -> None:
         summary.percentile(metric, "p95")
 
 
-@pytest.mark.parametrize(
-    ("method", "name"), [("rows", "violation"), ("rows", "split_brain"), ("times", "downtime")]
-)
+@pytest.mark.parametrize(("method", "name"), [("rows", "violation"), ("rows", "split_brain")])
 def test_a_name_for_which_a_summary_may_lack_the_rows_is_refused(method: str, name: str) -> None:
     summary = summary_of(lambda seed: [], runs=1)
 

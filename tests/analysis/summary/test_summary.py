@@ -9,6 +9,7 @@ import pytest
 from analysis.compare.comparison import Comparison
 from analysis.formatting import format_percent, format_seconds
 from analysis.measures.distribution import Distribution, Observed
+from analysis.render import Section, Table
 from analysis.summary.events import events
 from analysis.summary.summary import Summary
 from protocols.api import MS
@@ -18,7 +19,6 @@ from sim.trace.records import (
     AnomalyTotal,
     BecameLeader,
     BoundMeasured,
-    LastContact,
     LostLeadership,
     Paused,
     ProcessRaised,
@@ -203,9 +203,9 @@ def test_requests_are_rare_if_a_fault_meets_only_one_in_two_client_timeouts(
     assert notes == ([("note", {"interval": interval})] if interval else [])
 
 
-def test_the_shares_of_leaders_are_shown_wherever_split_brain_occurred() -> None:
+def test_the_share_of_split_brain_is_shown_wherever_split_brain_occurred() -> None:
     """Of the 9 s since the first leader, none runs from 2 s to 4 s, and two do from 5 s to 7 s."""
-    shares = f"no leader {2 / 9:.0%} of the time, one leader {5 / 9:.0%}, several {2 / 9:.0%}"
+    shares = f"several leaders for {2 / 9:.0%} of the time"
 
     assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True)._summary)["downtime"]
     assert len(figures_of(ten_seconds(*SPLIT)._summary)["downtime"]) == 1
@@ -235,61 +235,20 @@ def test_high_percentiles_need_enough_runs(runs: int, shown: list[str]) -> None:
     assert [column.title for column in main_table(summary).columns[2:-1]] == shown
 
 
-def test_each_fault_has_its_own_row() -> None:
-    """A short failover is not pooled with a long one."""
+def test_causes_have_rows_only_in_the_details() -> None:
     summary = summary_of(
         lambda seed: failover((1 + 4 * (seed % 2)) * S, number=seed % 2), 4, faults=("x", "y")
     )
+    (causes,) = (block for block in summary._answer(verbose=True).blocks if "cause" in repr(block))
 
-    assert [row[:4] for row in main_table(summary).rows[:3]] == [
-        ["election time", "", "", ""],
-        ["  x", "2/4", "1.0 s", "1.0 s"],
-        ["  y", "2/4", "5.0 s", "5.0 s"],
+    assert main_table(summary).rows[0][:4] == ["election time", "4/4", "1.0 s", "5.0 s"]
+    assert isinstance(causes, Section)
+    assert [table.rows for table in causes.blocks if isinstance(table, Table)] == [
+        [["crash", "4", "1.0 s", "5.0 s"]]
     ]
-    assert summary.percentile("failover_time", "p50") == Observed(5)
 
 
-def lost_quietly(duration_ns: int) -> list[Record]:
-    """Return a change whose leader had its last contact at 4 s."""
-    ending: list[Record] = [LastContact(5 * S, "n1", 4 * S), LostLeadership(5 * S, "n1", 1, "x")]
-    return [*ending, *elected(4 * S + duration_ns, "n2", 2)]
-
-
-RARE_CHANGES: dict[str, list[Record]] = {
-    "blocked": [*failover(None), *crash(4 * S, "n3"), Started(6 * S, "n3", 1), *elected(7 * S, "n2", 2)],
-    "from the last contact": [fault(2 * S, 0, "disk", "n1"), *lost_quietly(3 * S)],
-    "without a cause": lost_quietly(3 * S),
-    "after another fault": failover(3 * S, number=1),
-}
-"""Changes that take 3 s."""
-
-
-@pytest.mark.parametrize(
-    ("rare", "line", "p90"),
-    [
-        ("blocked", (0, True, False), Observed(3)),
-        ("from the last contact", (0, False, True), Observed(3)),
-        ("without a cause", (None, False, True), Observed(3)),
-        ("after another fault", (1, False, False), None),
-    ],
-)
-def test_a_rare_kind_of_change_has_its_own_line_and_counts_with_its_maximum(
-    rare: str, line: tuple[int | None, bool, bool], p90: Observed | None
-) -> None:
-    """The other 30 runs take 1 s, and are enough for a p90. The plain line of a fault must have as many."""
-    summary = summary_of(lambda seed: failover(S) if seed else RARE_CHANGES[rare], 31)
-    lines = summary.times("election_time")
-
-    assert [(line.fault, line.blocked, line.from_last_contact) for line in lines] == [(0, False, False), line]
-    assert [line.percentile("max") for line in lines] == [Observed(1), Observed(3)]
-    assert summary.percentile("election_time", "p90") == p90
-
-
-def test_a_maximum_stands_in_for_a_percentile_only_if_some_line_has_enough_runs() -> None:
-    assert summary_of(lambda seed: RARE_CHANGES["blocked"], 29).percentile("election_time", "p90") is None
-
-
-def test_percentiles_are_over_changes_and_not_over_runs() -> None:
+def test_several_elections_have_a_row_for_the_longest_of_each_run_and_one_for_all() -> None:
     """Each run has two failovers of 1 s and one of 2 s, after the same fault."""
     happened: list[Record] = []
     for term, duration_ns in enumerate([S, S, 2 * S], start=1):
@@ -298,7 +257,14 @@ def test_percentiles_are_over_changes_and_not_over_runs() -> None:
         happened += elected(at_ns + duration_ns, "n1", term + 1)
     summary = summary_of(lambda seed: happened, 3)
 
-    assert summary.percentile("failover_time", "p50") == Observed(1)
+    assert [row[:4] for row in main_table(summary).rows[:2]] == [
+        ["longest election of each run", "3/3", "2.0 s", "2.0 s"],
+        ["all 9 elections together", "", "1.0 s", "2.0 s"],
+    ]
+    assert figures_of(ten_seconds(*happened)._summary)["election time"] == [
+        "2.0 s (the longest of 3 elections)",
+        "the median of all 3 elections was 1.0 s",
+    ]
 
 
 @pytest.mark.parametrize(("hit_in", "status"), [({1}, "pass"), (set(), "inconclusive")])
@@ -321,7 +287,7 @@ def test_a_percentile_is_censored_if_a_censored_value_could_raise_it(
     observations: list[tuple[int, bool]], p50: tuple[int, bool]
 ) -> None:
     """In the last case the short censored value may in truth be the longest."""
-    row = Distribution("x", "seconds", {seed: [Observed(*pair)] for seed, pair in enumerate(observations)})
+    row = Distribution("x", "seconds", {seed: Observed(*pair) for seed, pair in enumerate(observations)})
 
     assert row.percentile("p50") == p50
     assert row.format(row.percentile("max")).startswith("> ")

@@ -34,7 +34,7 @@ COLUMNS = {
     },
     "leader_changes": {
         "onset": "float64", "last_contact": "float64", "from_last_contact": "bool",
-        "fault": "Int64", "cause": "string", "planned": "bool",
+        "fault": "Int64", "cause": "string", "graceful": "bool", "planned": "bool",
         "old_leader": "string", "old_term": "Int64", "new_leader": "string", "new_term": "Int64",
         "elected_at": "float64", "election_time": "float64", "blocked_time": "float64",
         "failover_time": "float64", "downtime": "float64", "recovered": "bool",
@@ -124,6 +124,7 @@ def test_a_leader_change_without_a_fault_has_its_times() -> None:
     """a has its last contact at 18 s. b overtakes it at 20 s, and is ready a second later."""
     assert busy().leader_changes.iloc[0].dropna().to_dict() == {
         "onset": 18, "last_contact": 18, "from_last_contact": True, "cause": "none", "planned": False,
+        "graceful": False,
         "old_leader": "a", "old_term": 1, "new_leader": "b", "new_term": 2, "elected_at": 20,
         "election_time": 2, "blocked_time": 0, "failover_time": 3, "downtime": 1, "recovered": True,
         "detection_time": 2,
@@ -133,7 +134,7 @@ def test_a_leader_change_without_a_fault_has_its_times() -> None:
 def test_leader_changes_are_in_seconds() -> None:
     """The first is complete. The second is censored, and no majority is left for it."""
     complete, censored = (row.dropna().to_dict() for _, row in three_elections().leader_changes.iterrows())
-    both = {"from_last_contact": False, "cause": "crash", "planned": False}
+    both = {"from_last_contact": False, "cause": "crash", "graceful": False, "planned": False}
 
     assert complete == both | {
         "onset": 10, "fault": 0, "old_leader": "n1", "old_term": 1, "new_leader": "n2", "new_term": 2,

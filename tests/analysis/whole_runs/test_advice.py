@@ -9,6 +9,7 @@ from pathlib import Path
 import pytest
 
 import leadersim
+from analysis.summary.summary import TO_DECIDE
 from leadersim._cli.program import status
 from tests.support.lease_lines import BUSY, IDLE, PAUSE, RAFT
 from tests.support.runs import RAFT_CRASH
@@ -20,12 +21,12 @@ CRASH = "faults: [{at: 5s, crash: leader, for: 10s}]"
 @pytest.mark.parametrize(
     ("faults", "advice", "status"),
     [
-        ("{at: 5s, crash: [n1, n2]}", {"expect.not_recovered": "0"}, "fail"),
+        ("{at: 5s, crash: [n1, n2]}", {"expect.not_recovered": "1"}, "pass"),
         ("{at: 5s, crash: [n1, n2], for: 200s}", {"duration": 205}, "pass"),
         (
             "{at: 5s, crash: [n1, n2]}, {at: 5s, crash: n3, for: 200s}",
-            {"duration": 205, "expect.not_recovered": "0"},
-            "fail",
+            {"duration": 205, "expect.not_recovered": "1"},
+            "pass",
         ),
     ],
 )
@@ -51,7 +52,7 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
         "faults: [{at: 5s, isolate: leader}]",
     ),
     "no quorum": (0, RAFT, "faults: [{at: 5s, crash: majority, restart_after: 200s}]"),
-    "no quorum for good": (1, RAFT, "faults: [{at: 5s, crash: majority}]"),
+    "no quorum for good": (0, RAFT, "faults: [{at: 5s, crash: majority}]"),
     "long outage": (1, "faults: [{at: 15s, crash: servers}]", "expect: {longest_outage: < 100s}"),
     "growing harm": (
         1,
@@ -135,3 +136,39 @@ def test_an_unmeasured_expectation_names_a_workload_that_measures_it(
     findings = {finding.code: finding for finding in leadersim.run(scenario).findings}
 
     assert workload in findings["expectation-undecided"].fields["reason"]
+
+
+def suggest(result: leadersim.Result | leadersim.Sweep) -> list[str]:
+    """Return the options that a result suggests to decide its verdict."""
+    (step,) = (step for step in result._answer().steps if step.label == TO_DECIDE)
+    return shlex.split(step.command)
+
+
+def test_an_outage_is_not_to_be_allowed_if_an_election_was_possible() -> None:
+    """Under heavy packet loss all nodes are up, so nothing in the scenario says that the outage is meant."""
+    scenario = raft_scenario("faults: [{at: 1s, loss: 99%}]")
+
+    assert suggest(leadersim.run(scenario)) == ["--set", "expect.not_recovered=0"]
+
+
+def test_the_advice_to_allow_an_outage_does_not_fail_the_configurations_that_recover() -> None:
+    scenario = raft_scenario("faults: [{at: 1s, crash: [n1, n2]}]")
+    sweep = leadersim.sweep(scenario, vary={"protocol.nodes": [3, 5]}, seeds=1, jobs=1)
+
+    assert suggest(sweep) == ["--set", "expect.not_recovered=<=1"]
+
+
+@pytest.mark.parametrize(
+    ("fault", "advice"),
+    [
+        ({"disk": {"of": "leader", "stall": True}, "for": "1s"}, "workload=database-primary"),
+        ({"stop": "leader"}, "accept=[instant-stop]"),
+    ],
+)
+def test_accepting_a_limitation_is_suggested_only_if_the_scenario_cannot_avoid_it(
+    fault: dict[str, object], advice: str
+) -> None:
+    scenario = {"duration": "3s", "protocol": "etcd-cluster", "faults": [{"at": "1s", **fault}]}
+    result = leadersim.run(scenario | {"expect": {"election_time": "< 9s"}})
+
+    assert suggest(result) == ["--set", advice]

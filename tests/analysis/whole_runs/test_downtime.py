@@ -9,7 +9,7 @@ import pytest
 import leadersim
 from tests.support.files import write_scenario
 from tests.support.reference_values import load_completed, p50, swept
-from tests.support.result_cases import MEASURES, case, digits, run_case
+from tests.support.result_cases import case, digits, run_case
 from tests.support.runs import run, run_without_warm_up
 
 LOCK = {"name": "distributed-lock", "hold": ["1s", "1s"]}
@@ -70,19 +70,12 @@ def test_seconds_of_failed_requests_are_listed_however_long_the_client_timeout()
 
 
 @pytest.mark.parametrize("seed", range(5))
-def test_broken_clock_raises_availability_but_lowers_the_share_with_one_leader(seed: int) -> None:
+def test_broken_clock_raises_availability_and_the_share_of_split_brain(seed: int) -> None:
     sound = run_case("drift-availability", seed=seed).metrics
     broken = run_case("drift-availability", {"faults.0.clock.rate": "-50%"}, seed).metrics
 
     assert digits(broken["availability"]) >= digits(sound["availability"])
     assert digits(broken["split_brain_share"]) > digits(sound["split_brain_share"]) == 0
-    assert digits(broken["one_leader_share"]) < digits(sound["one_leader_share"])
-
-
-def test_shares_are_columns_of_a_sweep() -> None:
-    runs = leadersim.sweep(MEASURES / "drift-availability.yaml", seeds=2).runs
-
-    assert {"no_leader_share", "one_leader_share", "split_brain_share"} <= set(runs.columns)
 
 
 def test_outage_lasts_until_the_first_answer_of_the_new_master() -> None:
@@ -164,7 +157,7 @@ def test_an_outage_within_a_counted_leader_change_counts_although_it_begins_afte
     assert result.status == "fail"
 
 
-@pytest.mark.parametrize("metric", ["availability", "one_leader_share", "no_leader_share", "failed_writes"])
+@pytest.mark.parametrize("metric", ["availability", "failed_writes"])
 @pytest.mark.parametrize(
     ("ending", "outcome"), [({"for": "1500ms"}, "ok"), ({"for": "6s"}, "unknown"), ({}, "unknown")], ids=str
 )
@@ -172,7 +165,7 @@ def test_a_limit_on_a_share_allows_for_the_rest_of_the_last_outage(
     metric: str, ending: dict[str, str], outcome: str
 ) -> None:
     """Only 1 s of the outage lies within the 20 s, and the limit allows 4 s."""
-    limit = ">= 80%" if metric in ("availability", "one_leader_share") else "<= 20%"
+    limit = ">= 80%" if metric == "availability" else "<= 20%"
     crash = {"at": "19s", "crash": "all", **ending}
     workload = {"name": "database-primary", "rate": "10/s"}
 

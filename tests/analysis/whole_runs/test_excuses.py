@@ -53,10 +53,9 @@ def test_the_note_is_left_out_only_if_the_run_fails_for_the_same_violation() -> 
     assert (too_slow.status, len(list_notes(too_slow))) == ("fail", 1)
 
 
-@pytest.mark.parametrize("limit", [{"one_leader_share": ">= 95%"}, {"split_brain_share": "<= 5%"}], ids=str)
-def test_a_shorter_duration_does_not_hide_the_share_of_the_split_brain(limit: dict[str, str]) -> None:
+def test_a_shorter_duration_does_not_hide_the_share_of_the_split_brain() -> None:
     """The leaders overlap for nearly 2 s, beginning about 3 s after the partition."""
-    scenario = build(PARTITION, HARMLESS_PAUSE, expect=limit)
+    scenario = build(PARTITION, HARMLESS_PAUSE, expect={"split_brain_share": "<= 5%"})
 
     assert leadersim.run(scenario).status == "fail"
     assert leadersim.run(scenario | {"duration": "6s"}).status == "inconclusive"

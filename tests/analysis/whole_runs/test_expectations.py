@@ -138,7 +138,7 @@ def test_a_wait_that_never_ends_is_a_lower_bound(workload: str, wait: str, limit
     [
         ("{at: 2s, crash: a follower}", "pass"),
         ("{at: 2s, crash: leader}", "fail"),
-        ("{at: 2s, stop: leader}", "inconclusive"),  # a handover has no election time
+        ("{at: 2s, stop: leader}", "pass"),  # the lock is released, so the election is quick
         ("", "inconclusive"),
     ],
 )

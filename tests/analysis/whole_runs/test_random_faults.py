@@ -8,7 +8,7 @@ import pytest
 import yaml
 
 import leadersim
-from leadersim import Summary
+from analysis.summary.summary import Summary
 from leadersim._cli.output.console import Exit
 from tests.support.reference_values import Written, completed, load_completed, swept
 from tests.support.screens import command

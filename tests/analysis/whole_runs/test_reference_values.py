@@ -11,7 +11,7 @@ from statistics import median_low
 import pytest
 
 from analysis.measures.columns import Row
-from leadersim import Summary
+from analysis.summary.summary import Summary
 from leadersim._addons.hosted import patroni
 from tests.support.reference_values import CASES, Written, p50, swept
 

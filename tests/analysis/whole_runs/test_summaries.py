@@ -27,14 +27,14 @@ def read_limits(sweep: leadersim.Sweep) -> list[list[str]]:
     return rows
 
 
-def test_each_limit_has_a_row_with_its_median_and_worst_run() -> None:
+def test_each_limit_has_a_row_with_its_worst_run() -> None:
     times = sorted(leadersim.sweep(CRASH, seeds=5, jobs=1).runs["election_time"])
     limit = f"< {(times[2] + times[3]) / 2:.6f}s"
     expect = {"leader_changes": "<= 1", "election_time": limit, "stale_writes": ">= 0"}
 
     assert read_limits(leadersim.sweep(CRASH | {"expect": expect}, seeds=5, jobs=1)) == [
-        ["FAILED", "election_time", limit, f"{times[2]:.3g}s", f"{times[4]:.3g}s", "2/5"],
-        ["ok", "leader_changes", "<= 1", "1", "1", ""],
+        ["FAILED", "election_time", limit, f"{times[4]:.3g}s", "2/5"],
+        ["ok", "leader_changes", "<= 1", "1", ""],
     ]
 
 

@@ -24,7 +24,8 @@ from analysis.render import (
     markdown,
 )
 from analysis.render.terminal import OutputCapabilities, render
-from leadersim import Summary, read, run, sweep
+from analysis.summary.summary import Summary
+from leadersim import read, run, sweep
 from leadersim._cli import status
 from leadersim._cli.output.console import json_of
 from leadersim._run.loading import from_dict, loads

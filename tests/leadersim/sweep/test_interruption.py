@@ -55,8 +55,6 @@ def test_the_finished_runs_are_kept_and_do_not_pass(
     ("expect", "status"),
     [
         ({"downtime": "< 1ms"}, "fail"),
-        ({"downtime.max": "< 1ms"}, "fail"),
-        ({"outages.max": "> 9"}, "inconclusive"),
         ({"downtime.p50": "< 1ms"}, "inconclusive"),
         ({"split_brain_incidents": ">= 1"}, "inconclusive"),
     ],

@@ -23,7 +23,7 @@ CRASH = {
     "duration": "12s",
     "protocol": {"name": "raft", "nodes": 3, "timeout": "1s"},
     "faults": [{"at": "6s", "crash": "leader"}],
-    "expect": {"election_time.max": "< 1ms"},
+    "expect": {"election_time": "< 1ms"},
 }
 VARY = {"timeout": ["1s", "2s"], "network.latency": ["{uniform: [1ms, 2ms]}"]}
 

@@ -50,7 +50,7 @@ def test_whole_floats_are_counts_even_where_nodes_stands_for_another_setting() -
     result = sweep(protocols=["redis-sentinel"], vary={"nodes": np.linspace(2, 4, 2)})
 
     assert [summary.varied["nodes"] for summary in result._summaries] == ["2", "4"]
-    assert [values["protocol"]["replicas"] for values in result.scenarios.values()] == [1, 3]
+    assert [values["protocol"]["replicas"] for values in result.scenarios] == [1, 3]
 
 
 def test_a_ratio_and_a_percentage_from_one_array_give_equal_columns() -> None:
@@ -85,7 +85,7 @@ def test_points_are_not_combined(points: Any) -> None:
     result = sweep(vary=points)
 
     assert result.runs[["timeout", "nodes"]].to_dict("records") == POINTS
-    assert [values["protocol"]["nodes"] for values in result.scenarios.values()] == [3, 5]
+    assert [values["protocol"]["nodes"] for values in result.scenarios] == [3, 5]
 
 
 def test_rows_of_the_results_can_be_used_as_points() -> None:

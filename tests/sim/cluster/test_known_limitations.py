@@ -126,7 +126,7 @@ HIDDEN = "harm-not-simulated"
         (ETCD, LOSS + ", expect: {split_brain_time: 0, violations: 0}", "pass", []),
         (ETCD, LOSS + ", expect: {leaderships: '>= 1'}", "pass", []),
         (ETCD, LOSS + ", expect: {leader_changes: <= 3}", "inconclusive", ["packet-loss"]),
-        (ETCD, LOSS + ", expect: {one_leader_share: '> 1%'}", "inconclusive", ["packet-loss"]),
+        (ETCD, LOSS + ", expect: {availability: '> 1%'}", "inconclusive", ["packet-loss"]),
         (ETCD, LOSS + ", expect: {leader_changes: 9}", "fail", ["packet-loss"]),
         # Datagrams make this model too pessimistic.
         ("bully", LOSS + ", expect: {leaderships: < 99, split_brain_time: '>= 0'}", "pass", []),

@@ -157,7 +157,7 @@ def test_the_default(keys: dict[str, object], expected: object) -> None:
         ({"expect": {"startup_time.p50": "< 5s"}}, "expect.startup_time.p50"),
         ({"expect": {"split_votes": 0}}, "expect.split_votes"),
         ({"expect": {"leaderships": "<= 2"}}, "expect.leaderships"),
-        ({"expect": {"gaps.effective.longest": "< 1s"}}, "expect.gaps.effective.longest"),
+        ({"expect": {"gaps.claimed.longest": "< 1s"}}, "expect.gaps.claimed.longest"),
         ({"preconditions": ["startup_time < 5s"]}, "preconditions"),
     ],
     ids=str,
@@ -206,7 +206,7 @@ def test_the_liveness_check_heals_at_its_stated_time() -> None:
 def test_nothing_of_the_first_election_counts_after_a_warm_up() -> None:
     protocol = {"name": "raft", "election_timeout": "150ms..160ms"}
     scenario = {"duration": "20s", "protocol": protocol, "network": {"latency": "15ms"}}
-    names = "split_votes", "gaps.effective", "gaps.claimed.total"
+    names = "split_votes", "gaps.claimed", "gaps.claimed.total"
 
     cold, warm = leadersim.run(scenario), leadersim.run(scenario | {"warm_up": "20s"})
 

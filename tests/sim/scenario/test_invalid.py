@@ -39,7 +39,7 @@ from tests.sim.scenario.small_scenario import SMALL, problems, wrong
         ("expect: {leader_changes: [1, 2, 3]}", "expect.leader_changes: found a list of 3, expected a range"),
         (
             "expect: {latency: < 1s}",
-            "choose from latency.longest, latency.p50, latency.p99",
+            "choose from latency.p50, latency.p99",
         ),
         ("expect: {violations.Safety: 0}", "expect.violations.Safety: unknown property"),
         ("expect: [leader_changes]", "x.yaml:6:9: expect: found a list of 1, expected a mapping"),

@@ -80,7 +80,7 @@ stop_after_faults: 5s
 client_timeout: 500ms
 tie_break: seeded
 must_tolerate: {clock_rate: 200ppm, pause: 1s, delay: 100ms}
-preconditions: [leader_changes >= 2, "gaps.effective.longest > 1s"]
+preconditions: [leader_changes >= 2, "gaps.claimed.longest > 1s"]
 expect:
   same_term: 0
   leader_changes: 1..3

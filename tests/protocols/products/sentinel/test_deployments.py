@@ -7,6 +7,7 @@ from typing import Any
 import pytest
 
 import leadersim
+from analysis.summary.summary import Summary
 from leadersim._run.loading import from_dict
 from tests.support.answers import codes, figures_of, finding_of
 
@@ -26,7 +27,7 @@ def with_faults_at_3_s(*faults: dict[str, Any], rate: str = "2/s", **settings: A
     }
 
 
-def summary(fault: dict[str, Any], **settings: Any) -> leadersim.Summary:
+def summary(fault: dict[str, Any], **settings: Any) -> Summary:
     return leadersim.run(with_faults_at_3_s(fault, **settings))._summary
 
 
