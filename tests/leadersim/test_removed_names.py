@@ -100,3 +100,6 @@ def test_the_summaries_of_results_are_refused_with_their_replacement() -> None:
     for owner, name in removed:
         with pytest.raises(AttributeError, match=r"removed in version 7\.0\. \w"):
             getattr(owner, name)
+    for name in ("Summary", "Comparison", "Distribution"):
+        with pytest.raises(ImportError, match=r"removed in version 7\.0\. \w"):
+            exec(f"from leadersim import {name}")
