@@ -150,7 +150,8 @@ class Scenario(Model):
     - A timedelta of Python, numpy or pandas is a duration.
     - A frozen scipy distribution, or `{"empirical": samples}`, is a distribution of seconds, for example for
       a latency. It is approximated by a histogram with a bin edge at each percentile, and finer bins in the
-      tail.
+      tail. Each delay is drawn independently, so bursts in your samples are lost. To replay samples in order,
+      turn each one into a `leadersim.faults.Latency` fault.
     - A `ProtocolSpec` can be passed in place of a protocol name. It is then registered under its own name.
 
     Attributes:

@@ -205,7 +205,10 @@ def build_schema(unit: Quantity[int]) -> dict[str, object]:
     text = {"type": "string", "minLength": 1}
     ranges = build_range_schemas(unit)
     file = build_mapping_schema({"file": text, "column": text, "unit": text}, ["file"])
-    measured = "Measured values: a CSV file, relative to the scenario, with the unit in the header."
+    measured = (
+        "Measured values: a CSV file, relative to the scenario, with the unit in the header. "
+        "Each value is drawn independently, so their order is lost."
+    )
     kinds: dict[str, dict[str, object]] = {"uniform": {"anyOf": ranges, "description": Uniform.__doc__}}
     for name, kind in BY_FIELDS.items():
         keys = {field.name: value if field.type == "int" else number for field in fields(kind)}

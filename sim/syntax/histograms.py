@@ -187,5 +187,8 @@ def build_schema() -> dict[str, object]:
         "buckets": {"type": "object", "additionalProperties": {"type": "number", "minimum": 0}},
         "maximum": {"type": "string", "pattern": quantities.duration.pattern},
     }
-    description = "A measured histogram: a file in Prometheus' text format, or cumulative counts by bound."
+    description = (
+        "A measured histogram: a file in Prometheus' text format, or cumulative counts by bound. "
+        "Each value is drawn independently."
+    )
     return {"anyOf": [text, build_mapping_schema(keys, [])], "description": description}
