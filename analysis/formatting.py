@@ -92,7 +92,7 @@ def format_tick(at_ns: int, end_ns: int) -> str:
     >>> format_tick(500 * MS, 2 * SECOND), format_tick(50 * MS, 200 * MS)
     ('0.5s', '50ms')
     """
-    if end_ns < SECOND:
+    if 0 < end_ns < SECOND:
         return f"{at_ns / MS:g}ms"
     return f"{at_ns / SECOND:.10g}s"
 

@@ -607,7 +607,7 @@ class Slow(_Slow):
 
 class Stop(_Stop):
     def __init__(self, stop: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, grace_period: _positiveDuration | None = None, process: str | None = None) -> None:
-        r"""Shut the process down gracefully (SIGTERM). The process does what the real program does, such as releasing its lock. If the real program just exits, leadersim tells you, and counts the leader change as a failover instead of a planned handover. If you set `for`, the process then restarts with the data on its disk.
+        r"""Shut the process down gracefully (SIGTERM). The process does what the real program does, such as releasing its lock. If the real program just exits, leadersim tells you, and the leader change counts towards `failover_time` as well as `handover_time`. If you set `for`, the process then restarts with the data on its disk.
 
         Args:
             stop: nodes whose process is stopped

@@ -264,7 +264,7 @@ class Stop:
     """Request to shut down gracefully (SIGTERM).
 
     A process that does nothing on SIGTERM must have no handler for this class. It then ends at once, the user
-    is told so, and the failover does not count as a planned handover. If a process shuts down gracefully but
+    is told so, and the leader change also counts as a failover. If a process shuts down gracefully but
     does not hand over its leadership, give it a handler and the attribute `hands_over = False`.
 
     Attributes:

@@ -150,8 +150,8 @@ class Stop(ProcessFault):
     """Shut the process down gracefully (SIGTERM).
 
     The process does what the real program does, such as releasing its lock. If the real program just exits,
-    leadersim tells you, and counts the leader change as a failover instead of a planned handover. If you set
-    `for`, the process then restarts with the data on its disk.
+    leadersim tells you, and the leader change counts towards `failover_time` as well as `handover_time`. If
+    you set `for`, the process then restarts with the data on its disk.
     """
 
     example = "{at: 10s, stop: leader, for: 5s}"

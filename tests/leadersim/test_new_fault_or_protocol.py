@@ -10,6 +10,7 @@ from typing import Any
 
 import pytest
 
+import leadersim
 from leadersim import Result, read, run
 from leadersim._cli import status
 from leadersim._explain.fault_classes import FAULT_CLASSES
@@ -74,8 +75,9 @@ def test_a_new_fault_is_described_in_its_own_words(
 
     assert status(["run", path]) == 0
     assert "was migrated" in capsys.readouterr().out
-    assert status(["run", path, "--seeds", "2", "--jobs", "1"]) == 0
-    assert "migration of the leader" in capsys.readouterr().out
+    assert leadersim.sweep(path, seeds=1, jobs=1).table("faults")["name"].tolist() == [
+        "migration of the leader"
+    ]
 
 
 def test_a_saved_run_keeps_the_wording_without_the_class(

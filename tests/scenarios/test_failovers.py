@@ -7,6 +7,7 @@ from __future__ import annotations
 
 from collections.abc import Callable
 from functools import cache
+from itertools import chain
 from typing import Any
 
 import numpy as np
@@ -85,7 +86,7 @@ def test_a_fault_costs_what_the_protocol_waits_for(
     found = lengths_s(name, planned=False)
 
     assert [len(run) for run in found] == [count] * len(SEEDS)
-    assert median[0] <= quantile(found, 0.5).value <= median[1]
+    assert median[0] <= quantile(list(chain(*found)), 0.5).value <= median[1]
     assert max(length for run in found for length in run) <= worst
 
 
@@ -106,7 +107,7 @@ def test_a_planned_hand_over_costs_a_few_messages(name: str, count: int) -> None
     found = lengths_s(name, planned=True)
 
     assert [len(run) for run in found] == [count] * len(SEEDS)
-    assert 0.002 <= quantile(found, 0.5).value <= 0.02
+    assert 0.002 <= quantile(list(chain(*found)), 0.5).value <= 0.02
     assert not any(lengths_s(name, planned=False))
 
 

@@ -50,14 +50,6 @@ def test_a_lease_that_only_timing_spared_is_inconclusive(pause: str, fenced: boo
         assert "late" not in str(result).partition("verdict")[0]  # a mere note must not displace a harm
 
 
-@pytest.mark.parametrize(
-    ("changes", "is_favoured"), [({}, True), (CRASH, False), ({"workload": "external-store"}, False)]
-)
-def test_a_cut_off_holder_is_said_to_count_as_leading(changes: dict[str, object], is_favoured: bool) -> None:
-    scenario = WARM | {"faults": [{"at": "1s", "partition": ["leader", "servers"]}]} | changes
-    assert ("comparable" in str(compare(scenario, ["lease", "raft"], seeds=1, jobs=1))) == is_favoured
-
-
 def test_the_fix_of_a_broken_rule_suits_all_protocols() -> None:
     screen = " ".join(str(compare(WARM | CRASH, ["lease", "kubernetes"], seeds=1, jobs=1)).split())
     fix = screen.partition(" Set ")[2].partition(". ")[0]

@@ -93,7 +93,9 @@ def test_keys_of_many_faults_are_cut() -> None:
         # Labels are three wide with their bar; with a blank, 4 columns: 4 s, so the next round step is 5 s.
         (Scale(10 * S, 10), "|0s  |5s"),
         (Scale(10 * S, 30), "|0s   |2s   |4s   |6s   |8s"),
-        (Scale(30_000_000, 30), "|0s       |10ms     |20ms"),
+        (Scale(30_000_000, 30), "|0ms      |10ms     |20ms"),
+        # A step of 200 s leaves 6 columns, one too few for "|1000s" and a blank. 1000 s is at column 30.
+        (Scale(1200 * S, 36), "|0s            |500s          |1000s"),
         (Scale(0, 5), "|0s"),
     ],
 )

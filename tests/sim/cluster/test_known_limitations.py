@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
@@ -13,6 +14,7 @@ from analysis.compare.comparison import Comparison
 from analysis.result import Result
 from leadersim.errors import ScenarioError
 from leadersim.faults import ActiveFault, Fault, Targets
+from protocols import registry
 from tests.support.short_scenarios import run_with_short_timeout
 
 
@@ -206,8 +208,7 @@ def test_a_watchdog_spares_the_server_on_its_machine(machines: str, is_met: bool
     [
         ("kubernetes", fault("slow: servers, factor: 1000x, for: 1s"), "10ms per message"),
         ("kubernetes", fault("slow: servers, factor: 2x, for: 1s") + ", nodes: {service_time: 1ms}", ""),
-        (ETCD, fault(STALL), "no client wrote"),
-        (ETCD, fault(STALL) + ", " + STORE, "no client wrote"),
+        (ETCD, fault(STALL), ""),  # the limitation `idle-disk` already says so
         (ETCD, fault(STALL) + ", " + CLIENTS, ""),
         ("kubernetes", fault("disk: {of: all, stall: true}, for: 3s"), ""),
         ("kubernetes", fault("crash: leader") + ", nodes: {restart: kubelet}", "stayed down"),
@@ -333,3 +334,11 @@ def test_a_process_that_a_users_own_fault_restarts_is_not_said_to_stay_down() ->
     result = run_six_seconds("kubernetes", f"nodes: {{restart: kubelet}}, faults: {faults}")
 
     assert fields_of(result, "fault-effect", "notice") == []
+
+
+def test_an_idle_disk_has_a_note_if_the_protocol_has_no_limitation_that_says_so() -> None:
+    own = replace(registry.get("raft"), name="own", deviations_of="")
+    scenario = yaml.safe_load(f"{{duration: 6s, protocol: raft, {fault(STALL)}}}")
+    (note,) = fields_of(leadersim.run(scenario, protocol=own), "fault-effect", "notice")
+
+    assert "no client wrote" in note

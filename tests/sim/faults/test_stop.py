@@ -36,7 +36,7 @@ def test_a_stop_hands_over_or_says_that_it_does_not(name: str) -> None:
     notices, stopped = hit("stop", protocol)
     failover_s = hit("crash", protocol)[1].metrics["failover_time"]
     if not next(r for r in stopped.records if type(r) is FaultStarted).planned:
-        assert not stopped.metrics["handover_time"]
+        assert stopped.metrics["handover_time"] == stopped.metrics["failover_time"]
         if not notices:
             return
         assert stopped.metrics["failover_time"] == failover_s
