@@ -69,6 +69,8 @@ def find_uncertainties(
     if name in _WORST_SERVICE:
         yield from _find_unseen_downtime(facts, name, value, threshold)
     yield from _find_unseen_waits(facts, name, value)
+    if name == "handover_time" and _has_abandoned_handover(facts):
+        yield Uncertainty("handover-abandoned")
     yield from _extrapolate_share(facts, name, value, threshold)
     if name in _COUNTS_OF_DOWNTIME:
         yield from _extrapolate_count(facts, value)
@@ -137,6 +139,26 @@ def _find_unseen_waits(facts: Facts, name: str, value: float) -> Iterator[Uncert
             yield Uncertainty("needs-workload", max(value, length_s), _add_requests(facts))
 
 
+def _has_abandoned_handover(facts: Facts) -> bool:
+    """Return whether a working leader was asked to hand over, and no leader change followed from that.
+
+    A transfer to a node that is down is given up after a timeout. It has no time, and another handover that
+    took 5 ms must not stand in for it.
+    """
+    timeline = facts.timeline
+    for span in facts.faults:
+        request = span.start
+        at_ns = span.from_ns
+        if not request.planned or request.missed or at_ns < 0:
+            continue
+        leaders = timeline.moments[timeline.index_at(at_ns - 1)].effective
+        was_leading = any(leader.node in request.targets for leader in leaders)
+        has_changed = any(change.onset_ns <= at_ns <= change.to_ns for change in facts.leader_changes)
+        if was_leading and not has_changed:
+            return True
+    return False
+
+
 def _extrapolate_count(facts: Facts, count: float) -> Iterator[Uncertainty]:
     """Yield what a count would be if it had kept its pace for the rest of the last outage."""
     counted_s = facts.availability.downtime_ns / SECOND
@@ -185,6 +207,8 @@ def explain_unmeasured(facts: Facts, name: str) -> Uncertainty:
     """Return why a run has no value for a metric."""
     if name == linearizability.METRIC and isinstance(facts.client_history, linearizability.Undecided):
         return Uncertainty("history-undecided", fields={"reason": facts.client_history.reason})
+    if name == "handover_time" and _has_abandoned_handover(facts):
+        return Uncertainty("handover-abandoned")
     if name in TIMES:
         action = "stop" if name == "handover_time" else "crash"
         fault = f"[{{at: {facts.start.duration_ns / 2 / SECOND:g}s, {action}: leader}}]"

@@ -267,6 +267,8 @@ def _cause_and_time(row: Row, time_of_day_ns: int | None) -> str:
 def _phases_remark(total_s: float, count: int, not_recovered: int) -> str:
     """Return the text beside a bar of `failover_phases`."""
     total = f"{format_duration(total_s * 1e9)} (n = {count:,})"
+    if count > 1:
+        total = f"mean {total}"
     if count and not_recovered:
         return f"finished phases:\n{total}\n{not_recovered:,} not recovered"
     if not_recovered:

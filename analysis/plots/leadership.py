@@ -133,7 +133,7 @@ def lanes(source: Source, ax: Axes | None = None) -> Axes:
         ax, f"{truncate(start.title or start.scenario, 60)}, {truncate(start.protocol)}, seed {start.seed}"
     )
     legend_below(ax, _build_legend(segments, facts))
-    notes = [f"{'; '.join(roles(run.records))}. The colour changes with each new term."]
+    notes = [f"{'; '.join(roles(run.records))}. The colour changes with each new leader or term."]
     if (total := found[0]._summary.runs) > 1:
         notes.append(f"Only the worst of {format_count(total, 'run')} is shown.")
     return footnote(ax, notes)

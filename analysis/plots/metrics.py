@@ -219,8 +219,11 @@ def _draw_cells(
     if len(np.unique(means[np.isfinite(means)])) > 1:
         # As a part of `ax`, the bar needs no room from its neighbours, and works with any layout engine.
         beside = ax.inset_axes((1.03, 0, 0.03, 1))
-        figure_of(ax).colorbar(mesh, cax=beside, label="mean over runs")
-        beside.yaxis.set_major_formatter(lambda value, _: format_value(value, unit))
+        figure_of(ax).colorbar(mesh, cax=beside)
+        if unit == "seconds":  # `format_value` would mix 750ms and 1s
+            beside.yaxis.set_major_formatter("{x:g} s")
+        else:
+            beside.yaxis.set_major_formatter(lambda value, _: format_value(value, unit))
     return mesh
 
 

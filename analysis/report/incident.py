@@ -42,7 +42,7 @@ from analysis.render.faults import describe_accepted, name_fault
 from analysis.replay_command import ReplayCommand
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
-from analysis.summary.summary import TO_DECIDE
+from analysis.summary.summary import IF_INTENDED, TO_DECIDE
 from sim.trace.wording import join_words
 
 _EVENTS_MAX = 12
@@ -134,7 +134,7 @@ def incident_page(
     ]
     warnings = [finding for finding in answer.listed if _qualifies_the_page(finding)]
     conclusion = answer.conclusion and _conclusion(answer.conclusion, metrics, analysis)
-    fixes = [step for step in answer.steps if step.label == TO_DECIDE]
+    fixes = [step for step in answer.steps if step.label in (TO_DECIDE, IF_INTENDED)]
     return Answer(answer.title, subject, (), blocks, warnings, conclusion, fixes, picture=picture)
 
 

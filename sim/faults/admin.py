@@ -78,6 +78,12 @@ class Transfer(Fault):
         successor = "" if self.to is None else f" to {on.groups[1][0]}"
         return were(on.groups[0], f"asked to hand over{successor}")
 
+    def record(self, on: ActiveFault) -> FaultStarted:
+        """Return the trace event. A leader that is asked to hand over to itself need not step down."""
+        record = super().record(on)
+        is_to_itself = self.to is not None and on.groups[0] == on.groups[1]
+        return replace(record, planned=False) if is_to_itself else record
+
     def begin(self, on: ActiveFault) -> None:
         """Send the command, unless `to` currently selects no node."""
         if self.to is None:

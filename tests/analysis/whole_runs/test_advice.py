@@ -9,7 +9,7 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from analysis.summary.summary import TO_DECIDE
+from analysis.summary.summary import IF_INTENDED, TO_DECIDE
 from leadersim._cli.program import status
 from tests.support.lease_lines import BUSY, IDLE, PAUSE, RAFT
 from tests.support.runs import RAFT_CRASH
@@ -138,9 +138,9 @@ def test_an_unmeasured_expectation_names_a_workload_that_measures_it(
     assert workload in findings["expectation-undecided"].fields["reason"]
 
 
-def suggest(result: leadersim.Result | leadersim.Sweep) -> list[str]:
+def suggest(result: leadersim.Result | leadersim.Sweep, label: str = TO_DECIDE) -> list[str]:
     """Return the options that a result suggests to decide its verdict."""
-    (step,) = (step for step in result._answer().steps if step.label == TO_DECIDE)
+    (step,) = (step for step in result._answer().steps if step.label == label)
     return shlex.split(step.command)
 
 
@@ -155,7 +155,7 @@ def test_the_advice_to_allow_an_outage_does_not_fail_the_configurations_that_rec
     scenario = raft_scenario("faults: [{at: 1s, crash: [n1, n2]}]")
     sweep = leadersim.sweep(scenario, vary={"protocol.nodes": [3, 5]}, seeds=1, jobs=1)
 
-    assert suggest(sweep) == ["--set", "expect.not_recovered=<=1"]
+    assert suggest(sweep, IF_INTENDED) == ["--set", "expect.not_recovered=<=1"]
 
 
 @pytest.mark.parametrize(

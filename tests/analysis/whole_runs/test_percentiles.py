@@ -77,3 +77,17 @@ def test_a_quick_transfer_does_not_hide_a_stop_without_handover() -> None:
 
     assert result.leader_changes[["graceful", "planned"]].values.tolist() == [[True, True], [True, False]]
     assert result.metrics["handover_time"] == result.metrics["failover_time"]
+
+
+@pytest.mark.parametrize(("successor", "status"), [("n3", "inconclusive"), ("n2", "pass"), ("n1", "pass")])
+def test_a_quick_transfer_does_not_hide_one_to_a_node_that_is_down(successor: str, status: str) -> None:
+    """n1 leads when the last transfer is asked for, so a transfer to n1 needs no leader change."""
+    faults = [
+        {"at": "1s", "transfer": "leader", "to": "n2"},
+        {"at": "2s", "transfer": "leader", "to": "n1"},
+        {"at": "3s", "crash": "n3"},
+        {"at": "4s", "transfer": "leader", "to": successor},
+    ]
+    written = {"duration": "5s", "protocol": RAFT | {"leadership_transfer": True}, "faults": faults}
+
+    assert leadersim.run(written | {"expect": {"handover_time": "< 100ms"}}).status == status
