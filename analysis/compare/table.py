@@ -163,7 +163,7 @@ def _choose_main(summaries: Sequence[Summary], with_intervals: bool) -> Iterator
     name = _name_median("election_time", summaries)
     title = _wrap(name)
     if any(intervals.values()):
-        title = f"{fill(name, 15)}\n(95% confidence\ninterval)"
+        title = f"{fill(name, 14)}\n(95% confidence\ninterval)"
     yield Quantity(title, lambda summary: _format_election_cell(summary, intervals.get(summary)))
     if any(0 < summary.runs_with_election_time < summary.runs for summary in summaries):
         yield Quantity("runs\nwith an\nelection", _format_runs_with_election)
