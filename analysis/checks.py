@@ -388,6 +388,7 @@ def check_condition(metrics: Metrics, expectation: Expectation, kind: Kind = "ex
         check = check._replace(wait_s=wait_s)
         is_longest = wait_s > (observed.value if observed else 0)
         if is_longest and wait_s >= expectation.value and not expectation.holds(wait_s):
+            check = check._replace(is_handover=False)
             return _compare(check, expectation, Observed(wait_s, censored=True), ())
     if observed is not None:
         uncertainties = find_uncertainties(metrics, name, observed, expectation.value)

@@ -122,7 +122,7 @@ class LeaderChange:
     lost_ns: int  # when `old` stepped down or was superseded, or else the end of the run
     last_contact_ns: int  # when `old` lost contact with the servers that it needs
     from_last_contact: bool  # whether that had to serve as the start of the failure
-    graceful: bool  # whether it began with a graceful stop or a leadership transfer
+    graceful: bool  # whether `old` was stopped gracefully or asked to leave, before it lost its role
     planned: bool  # whether the old leader then handed over, which a program that just exits does not
     fault: FaultStarted | None  # the cause, if it is known
     cause: str  # the name of the fault, or "none" or "unknown"
@@ -157,3 +157,14 @@ def select_changes(changes: Sequence[LeaderChange], metric: str) -> Sequence[Lea
     if metric == "handover_time":
         return [change for change in changes if change.graceful]
     return changes
+
+
+def name_metric(metric: str, has_several_elections: bool) -> str:
+    """Return a metric in words for a heading, which say so if it is the longest of several times.
+
+    >>> name_metric("failover_time", False), name_metric("failover_time", True)
+    ('failover time', 'longest failover of each run')
+    """
+    if metric in TIMES and has_several_elections:
+        return f"longest {metric.removesuffix('_time')} of each run"
+    return metric.replace("_", " ")

@@ -77,7 +77,7 @@ class FailureStartFinder:
         old, _, lost_ns = replacement
         failure = self._apply_rules(replacement)
         if not failure.from_last_contact:
-            return self._classify(failure, old)
+            return self._classify(failure, old, lost_ns)
         silent_ns = failure.at_ns
         fault = self._guess_cause(old, silent_ns, lost_ns)
         cause_ns = self._history.find_earliest_cause_ns(old.node, silent_ns, lost_ns)
@@ -85,10 +85,10 @@ class FailureStartFinder:
             return FailureStart(cause_ns, fault)
         return failure._replace(fault=fault)
 
-    def _classify(self, failure: FailureStart, old: Leader) -> FailureStart:
-        """Return a failure with whether it began with a graceful stop or a handover."""
-        # A stop counts even if a second fault leaves it unclear which of the two is the cause.
-        faults = [span.start for span in self._history.select_started(failure.at_ns, failure.at_ns)]
+    def _classify(self, failure: FailureStart, old: Leader, lost_ns: int) -> FailureStart:
+        """Return a failure with whether the leader was stopped gracefully, and whether it handed over."""
+        # A stop counts whichever fault is the cause, as when the leader was partitioned just before it.
+        faults = [span.start for span in self._history.select_started(failure.at_ns, lost_ns)]
         if failure.fault:
             faults.append(failure.fault)
         # Stopping the servers on which a leader depends is not a handover.

@@ -12,7 +12,7 @@ from analysis.formatting import (
     setting_name,
 )
 from analysis.measures.columns import AT_LEAST, Row
-from analysis.measures.election_time import TIMES
+from analysis.measures.election_time import TIMES, name_metric
 from analysis.plots.style import truncate
 from analysis.summary.summary import Summary
 from analysis.summary.varied import cells, setting_column
@@ -96,14 +96,12 @@ class Captions:
             yield f"The plot leaves out {others:,} of {total}, which did not measure {quantity}."
 
 
-def name_metric(runs: pd.DataFrame, metric: str) -> str:
+def name_column(runs: pd.DataFrame, metric: str) -> str:
     """Return a column of the table of runs in words, which say if it is the longest of several times."""
     # `leader_changes` does not count an election that the end of the run cut short.
     finished = runs.filter(["leader_changes"]).sum(axis=1)
     unfinished = runs.filter(["election_time" + AT_LEAST]).count(axis=1)
-    if metric in TIMES and (finished + unfinished > 1).any():
-        return f"longest {metric.removesuffix('_time')} of each run"
-    return metric.replace("_", " ")
+    return name_metric(metric, bool((finished + unfinished > 1).any()))
 
 
 def _load_if_sweep(item: SourceItem) -> SourceItem:

@@ -15,7 +15,7 @@ from analysis.formatting import (
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.election_time import TIMES
-from analysis.plots.captions import Captions, name_metric
+from analysis.plots.captions import Captions, name_column
 from analysis.plots.style import (
     QUIET,
     annotate_row,
@@ -88,7 +88,8 @@ def failover_cdf(
         quantity = metric.replace("_", " ")
     else:
         table = per_run.runs(captions.source)
-        quantity = name_metric(table, metric)
+        quantity = name_column(table, metric)
+    per_run.require(table, [metric])
     keys = group_columns(table, by)
     curves = {}
     for key, rows in group_rows(table, keys):
@@ -101,8 +102,10 @@ def failover_cdf(
 def _select_changes(changes: pd.DataFrame, metric: str) -> pd.DataFrame:
     """Return the rows of `leader_changes` that one of `TIMES` covers, with a column of its name."""
     if metric == "failover_time":
+        per_run.require(changes, ["planned"])
         return changes[~changes["planned"]]
     if metric == "handover_time":
+        per_run.require(changes, ["graceful"])
         renamed = {"failover_time": metric, "failover_time" + AT_LEAST: metric + AT_LEAST}
         return changes[changes["graceful"]].rename(columns=renamed)
     return changes
@@ -110,8 +113,9 @@ def _select_changes(changes: pd.DataFrame, metric: str) -> pd.DataFrame:
 
 def _collect_times(rows: pd.DataFrame, metric: str) -> Distribution:
     """Return one of `TIMES` for the rows that have it. One that had not ended has only its lower bound."""
+    lower_bounds = rows.get(metric + AT_LEAST, pd.Series())  # the user may have dropped this column
     exact = [Observed(time) for time in rows[metric].dropna()]
-    unfinished = [Observed(time, censored=True) for time in rows[metric + AT_LEAST].dropna()]
+    unfinished = [Observed(time, censored=True) for time in lower_bounds.dropna()]
     return Distribution(metric, "seconds", dict(enumerate(exact + unfinished)))
 
 

@@ -21,7 +21,7 @@ from analysis.formatting import format_value
 from analysis.grouping import group_by
 from analysis.measures.columns import AT_LEAST, KEY, column_name
 from analysis.measures.metrics import METRICS
-from analysis.plots.captions import Captions, name_metric
+from analysis.plots.captions import Captions, name_column
 from analysis.plots.setting_axis import SettingAxis
 from analysis.plots.style import (
     ANOMALY,
@@ -124,7 +124,7 @@ def heat_map(
 
     ax = axes_or_new(ax, min(10 + 4.5 * len(rows), 42) + 1.5 * len(notes))
     mesh = _draw_cells(ax, cells, across, upwards, unit)
-    set_title(ax, f"{name_metric(table, metric)} (mean of the runs)")
+    set_title(ax, f"{name_column(table, metric)} (mean of the runs)")
     across.slant_if_crowded([ax])
     footnote(ax, notes)
     if not _write_cells(ax, cells, across, upwards, mesh):

@@ -261,8 +261,6 @@ def _other_time(change: LeaderChange, outage: Outage | None) -> list[str]:
     if change.planned:
         name = "handover time"
         time = change.failover
-    elif _counts_from_last_contact(change):
-        name = "election time since the last contact"
     downtime_ns = outage.downtime_ns if outage else 0
     if time.censored or isclose(time.value * SECOND, downtime_ns, rel_tol=_NEGLIGIBLE):
         return []

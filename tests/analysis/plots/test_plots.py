@@ -457,3 +457,11 @@ def test_phases_of_one_run_count_the_failovers_without_a_bar(monkeypatch: pytest
     monkeypatch.setattr("analysis.plots.failovers.MAX_FAILOVERS", 1)
 
     assert "first 1 of 2" in words(plots.failover_phases(three_elections()))
+
+
+def test_cdf_accepts_a_table_of_runs_without_its_lower_bounds() -> None:
+    runs = leadersim.sweep("leader-crash-stop", seeds=1, jobs=1).runs
+
+    ax = plots.failover_cdf(runs[["scenario", "protocol", "seed", "election_time"]], "election_time")
+
+    assert line(ax)[0][1] == runs["election_time"][0]

@@ -79,6 +79,15 @@ def test_a_quick_transfer_does_not_hide_a_stop_without_handover() -> None:
     assert result.metrics["handover_time"] == result.metrics["failover_time"]
 
 
+def test_a_stop_counts_as_a_handover_although_a_partition_began_before_it() -> None:
+    """The leader cannot release its lease, so the others have to wait for it to expire."""
+    faults = "[{at: 3s, stop: leader, for: 1s}, {at: 9.9s, isolate: leader}, {at: 10s, stop: leader}]"
+    result = leadersim.run(lease_scenario(f"faults: {faults}"))
+
+    assert result.leader_changes["graceful"].tolist() == [True, True]
+    assert result.metrics["handover_time"] == result.metrics["failover_time"]
+
+
 @pytest.mark.parametrize(("successor", "status"), [("n3", "inconclusive"), ("n2", "pass"), ("n1", "pass")])
 def test_a_quick_transfer_does_not_hide_one_to_a_node_that_is_down(successor: str, status: str) -> None:
     """n1 leads when the last transfer is asked for, so a transfer to n1 needs no leader change."""
