@@ -98,6 +98,25 @@ class ParameterSampler:
             waiting = refused
         return current
 
+    def list_options(self) -> list[Any]:
+        """Return the default settings with one flag or choice changed, once for each of its other values.
+
+        A value may need a second flag or choice, either to be valid and have an effect, or so that the
+        protocol guarantees a leader. For example, Raft's `reads: lease` comes with `voter_stickiness`.
+        """
+        options = []
+        for field in self._fields:
+            for value in _list_other_values(field, self.default):
+                alone = replace(self.default, **{field.name: value})
+                usable = []
+                for settings in (alone, *self._switched(alone)):
+                    has_value = getattr(settings, field.name) == value and field in effective_fields(settings)
+                    if has_value and self.is_valid(settings):
+                        usable.append(settings)
+                electing = [each for each in usable if "convergence" not in self.spec.find_unguaranteed(each)]
+                options += (electing or usable)[:1]
+        return options
+
     def for_steps(self, current: Any, rng: Stream) -> Any:
         """Return the settings, changed so that few steps reach much of the protocol.
 
@@ -194,9 +213,8 @@ class ParameterSampler:
     def _switched(self, current: Any) -> Iterator[Any]:
         """Yield the settings with one flag or choice changed."""
         for field in self._fields:
-            old = getattr(current, field.name)
-            others = (not old,) if field.metadata["unit"] == "flag" else field.metadata.get("choices", ())
-            yield from (replace(current, **{field.name: other}) for other in others if other != old)
+            for value in _list_other_values(field, current):
+                yield replace(current, **{field.name: value})
 
     def _stretched(self, current: Any) -> Iterator[Any]:
         """Yield the settings with one duration increased, least first to keep runs busy."""
@@ -243,6 +261,14 @@ class ParameterSampler:
             for field in effective_fields(parameters)
             if getattr(parameters, field.name) != getattr(self.default, field.name)
         }
+
+
+def _list_other_values(field: Field[Any], current: object) -> list[object]:
+    """Return the values of a flag or a choice, except its current one. Other settings have none."""
+    old = getattr(current, field.name)
+    if field.metadata["unit"] == "flag":
+        return [not old]
+    return [choice for choice in field.metadata.get("choices", ()) if choice != old]
 
 
 def _move_towards(middle_ns: float, field: Field[Any], value: Any) -> object:

@@ -40,6 +40,7 @@ from leadersim._cases.oracle import (
 )
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.evidence import Evidence, collect_evidence, measure_slowest_recovery
+from leadersim._fuzz.random_parameters import ParameterSampler
 from leadersim._fuzz.scenarios.generate import CASES_PER_SEED, GROUP_SIZE, CaseGenerator, is_shrunk
 from leadersim._fuzz.scenarios.long_faults import LONG_EVENTS, list_simultaneous_resumes, with_longer_outage
 from leadersim._fuzz.steps.cases import StepCases, explore
@@ -132,7 +133,7 @@ class FuzzStats:
     Attributes:
         cases: The number of test cases run, without the first run of each file.
         elections: The number of leaders elected in them.
-        work: Their cost, in the unit of `WORK`, without that of the recovery cases.
+        work: Their cost, in the unit of `WORK`, without that of the option and recovery cases.
         cpu_s: The CPU time of all workers, in seconds.
         unconfirmed: Whether the time ran out while a missed recovery deadline was being confirmed.
         is_finished: Whether the search has reached its limit.
@@ -190,8 +191,8 @@ class Family:
         target: What is fuzzed.
         number: The number of the first case to generate.
         given: The test case to run instead, or None.
-        kind: What is generated: ordinary scenarios, split cases, one long case, the recovery cases, or step
-            search.
+        kind: What is generated: ordinary scenarios, option cases, split cases, one long case, the recovery
+            cases, or step search.
         cases: The number of test cases after which the worker may stop.
         limits: Those of the search.
         search: Identifies the search, so that each worker can tell how long it has worked for it.
@@ -201,7 +202,7 @@ class Family:
     target: FuzzTarget
     number: int
     given: Trial | None = None
-    kind: Literal["scenarios", "splits", "long", "recovery", "steps"] = "scenarios"
+    kind: Literal["scenarios", "options", "splits", "long", "recovery", "steps"] = "scenarios"
     cases: int = sys.maxsize
     limits: SearchLimits = field(default_factory=SearchLimits)
     search: UUID | None = None
@@ -278,8 +279,9 @@ def run_family(family: Family) -> FamilyResult:
             worker.scenarios.reset_caches()
         counted = events()
         for outcome in islice(_outcomes(family, worker), family.cases):
-            # The recovery cases come on top of the budget, so they displace no other test case.
-            work = 0 if family.kind == "recovery" else outcome.work + CASE_WORK + events() - counted
+            # Every search has these cases. They come on top of the budget, so they displace no other case.
+            is_extra = family.kind in ("options", "recovery")
+            work = 0 if is_extra else outcome.work + CASE_WORK + events() - counted
             outcomes.append(replace(outcome, work=work))
             counted = events()
             if outcome.finding is not None or cpu_s() >= end_s:
@@ -296,6 +298,8 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
     numbers = range(family.number, family.number + GROUP_SIZE)
     if family.kind == "steps":
         yield from (_explore(target, worker.step_cases, number) for number in numbers)
+    elif family.kind == "options":
+        yield from _run_option_cases(target, worker.scenarios, numbers)
     elif family.kind == "splits":
         yield from (_run(target, Trial(worker.scenarios.split_case(number))) for number in numbers)
     elif family.kind == "long":
@@ -313,6 +317,12 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
             yield _run(target, family.given)
         except UserError as error:  # the file asks for too much memory, for example
             yield CaseOutcome(family.given, skip_reason=str(error), is_incomplete=True)
+
+
+def _run_option_cases(target: FuzzTarget, scenarios: CaseGenerator, numbers: range) -> Iterator[CaseOutcome]:
+    for number in numbers:
+        if number < len(scenarios.options):
+            yield _run(target, Trial(scenarios.option_case(number), STEPS_MAX))
 
 
 def _run_recovery_cases(target: FuzzTarget, scenarios: CaseGenerator, seed: int) -> Iterator[CaseOutcome]:
@@ -532,10 +542,16 @@ class FuzzSearch:
                 yield Family(target, self.first, scenario)
             else:
                 yield Family(target, next(scenario_numbers))
+                if index == 0:  # a bug that every option shows is easier to understand in an opening case
+                    yield from self._plan_option_cases()
                 for number in islice(step_numbers, step_families):
                     yield Family(target, number, kind="steps")
                 if index % SPLIT_PERIOD == 1 and not spec.is_hosted:  # splits need a probe's failover time
                     yield Family(target, next(split_numbers), kind="splits")
+
+    def _plan_option_cases(self) -> list[Family]:
+        options = ParameterSampler(self.target.spec, self.target.keep).list_options()
+        return [Family(self.target, number, kind="options") for number in range(0, len(options), GROUP_SIZE)]
 
     def _take(self, outcome: CaseOutcome) -> Counterexample | None:
         """Count a test case, and return it if it is a counterexample."""

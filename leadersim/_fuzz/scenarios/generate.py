@@ -1,11 +1,13 @@
 """Generation of new test cases: a protocol and a number determine a scenario.
 
 Every test case stays within the protocol's fault model, so any violation is a bug. All durations scale with
-the protocol's own timeouts and its measured failover time (see `probe`). There are five kinds of case:
+the protocol's own timeouts and its measured failover time (see `probe`). There are six kinds of case:
 
 - Opening cases, the first group of a seed, use default settings, apart from the size of the cluster. They
   expose a protocol that never elects, that needs every node, or whose quorum suits only some sizes; with
   random settings, the oracle would blame the settings for that.
+- Option cases change one flag or choice each, and have no faults. They expose an option with which nobody
+  leads, for which the oracle would likewise blame the settings.
 - Random cases, a quarter of all, have faults at random times (`random_faults`).
 - Targeted cases have churn and event-triggered faults (`targeted_faults`).
 - Split cases have a good network, clocks at the limits of their drift, and one recurring partition through
@@ -45,6 +47,7 @@ from leadersim._fuzz.scenarios.long_faults import (
 )
 from leadersim._fuzz.scenarios.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
 from leadersim._fuzz.scenarios.random_faults import (
+    US,
     FaultContext,
     Fragment,
     largest_drift_ppm,
@@ -97,6 +100,8 @@ FAILOVERS_PER_CASE = 40
 """The duration of a targeted case without a liveness check, in failover times."""
 FAILOVERS_PER_SPLIT_CASE = 15
 """The duration of a split case. After a few splits, other settings are more promising than another split."""
+OPTION_STEADY = 2
+"""The time for which the leader of an option case must last, in multiples of the longest timeout."""
 ATTEMPTS = 4
 """How often settings are sampled in search of some with which a failover succeeds."""
 DEFAULT_DRIFT_PPM = 9000
@@ -172,6 +177,7 @@ class CaseGenerator:
         self.stream_name = f"hunt {name}"  # changing this name changes every test case
         self.spec = registry.get(name)
         self.sampler = ParameterSampler(self.spec, keep)
+        self.options = self.sampler.list_options()
         self._keeps_log = keeps_log(self.spec)
         self._has_servers = len(self.spec.roles) > 1  # apart from the contenders
         self._group = lru_cache(maxsize=1)(self._draw_group)
@@ -205,6 +211,18 @@ class CaseGenerator:
             "for": us(gap_ns * log_uniform(rng, 0.001, 0.5)),
         }
         return case | {"faults": [*case["faults"], wipes], "must_tolerate": {"lost_state": True}}
+
+    def option_case(self, number: int) -> dict[str, Any]:
+        """Return the case for `options[number]`. It is the same in every search, and needs `STEPS_MAX`."""
+        rng = Seed(number).stream(f"{self.stream_name} option")
+        config = self._sample_config(rng, True, True, self.options[number])
+        _, _, within, steady = config.phase_durations(rng, max(STEPS), True, True)
+        # The oracle blames the settings for a missing leader unless the case has a steady phase. So a leader
+        # that resigns on purpose gets one too, which lasts for only an instant.
+        steady = max(US, min(steady, OPTION_STEADY * max(config.timeouts)))
+        case = self._header(number, US, within, steady=steady)
+        case |= self._cluster(rng, config, min(config.timeouts), within, True)
+        return case | {"clocks": {}, "faults": []}
 
     def split_case(self, number: int) -> dict[str, Any]:
         """Return split case `number`. These are numbered apart from the others, and need `max(STEPS)`."""

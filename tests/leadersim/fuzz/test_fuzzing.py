@@ -213,6 +213,7 @@ def test_a_search_has_split_cases_among_its_first() -> None:
 
     assert {family.kind for family in islice(planned, search.CASES_MIN // GROUP_SIZE)} == {
         "scenarios",
+        "options",
         "splits",
         "steps",
     }

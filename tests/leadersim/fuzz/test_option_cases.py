@@ -1,0 +1,96 @@
+"""The test cases that try each flag and each choice once, without faults."""
+
+from __future__ import annotations
+
+from dataclasses import dataclass, replace
+
+import pytest
+
+import leadersim
+from leadersim._fuzz import fuzzer
+from leadersim._fuzz.random_parameters import ParameterSampler
+from leadersim._fuzz.scenarios.generate import GROUP_SIZE
+from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, run_family
+from leadersim.examples import lease
+from leadersim.protocol import SECOND, NodeId, parameter
+from protocols import registry
+from tests.mutants.short import with_process
+from validation.corpus.mutants import corpus
+
+
+@dataclass(frozen=True)
+class Parameters(lease.Parameters):
+    checksums: bool = parameter(False, "flag", "Check each reply.")
+
+
+@dataclass(frozen=True)
+class ResigningParameters(Parameters):
+    hold: int = parameter(60 * SECOND, "duration", "Time until a leader resigns.", kind="hold_time")
+
+
+class RejectsEveryGrant(lease.Contender):
+    parameters: Parameters
+
+    def on_granted(self, server: NodeId, reply: lease.Granted) -> None:
+        if not self.parameters.checksums:
+            super().on_granted(server, reply)
+
+
+DEAD_OPTION = replace(with_process(lease.SPEC, RejectsEveryGrant), parameters=Parameters)
+RESIGNING = replace(DEAD_OPTION, parameters=ResigningParameters)
+
+
+def list_raft_options(*keep: str) -> list[dict[str, object]]:
+    sampler = ParameterSampler(registry.get("raft"), keep)
+    return [sampler.to_settings(option) for option in sampler.list_options()]
+
+
+def list_violations(protocol: str) -> list[str]:
+    """Run the option cases that a search plans, and return the properties that they violate."""
+    violated = []
+    for family in FuzzSearch(FuzzTarget(protocol), 0, FuzzStats())._plan_option_cases():
+        violated += [each.finding.property for each in run_family(family).outcomes if each.finding]
+    return violated
+
+
+@pytest.mark.slow
+def test_an_option_with_which_nobody_leads_fails_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
+    """It fails right after the opening cases, and its counterexample passes once the option works."""
+    monkeypatch.setattr(fuzzer, "MORE_CASES", 0)
+    found = leadersim.fuzz(f"{__name__}:DEAD_OPTION", cases=GROUP_SIZE + 1, seed=7)
+
+    assert found.findings[0].fields["property"] == "convergence"
+    assert found.scenario["protocol"]["checksums"] is True
+    monkeypatch.delattr(RejectsEveryGrant, "on_granted")
+    assert leadersim.run(found.scenario).verdict.ok
+
+
+def test_a_dead_option_fails_even_if_leaders_resign_on_purpose() -> None:
+    assert list_violations(f"{__name__}:RESIGNING") == ["convergence"]
+
+
+@pytest.mark.slow
+def test_a_pre_vote_that_elects_nobody_fails() -> None:
+    """The search of this mutant has many options, of which only `pre_vote` is broken."""
+    assert list_violations(corpus()["X18"].protocol) == ["convergence"]
+
+
+@pytest.mark.parametrize(
+    "option",
+    [
+        {"overlap_own_vote": False},
+        {"reads": "read_index"},
+        {"reads": "lease", "voter_stickiness": True},  # it is invalid alone
+        {"on_stop": "exit", "leadership_transfer": True},  # it has no effect alone
+        {"membership": "joint", "voter_stickiness": True},  # no leader is guaranteed with it alone
+    ],
+)
+def test_an_option_comes_with_only_the_setting_that_it_needs(option: dict[str, object]) -> None:
+    assert option in list_raft_options()
+
+
+def test_a_setting_that_is_kept_is_in_no_option() -> None:
+    """Nor are lease reads tried then, because they need this setting."""
+    for option in list_raft_options("voter_stickiness"):
+        assert "voter_stickiness" not in option
+        assert option.get("reads") != "lease"
