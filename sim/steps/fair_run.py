@@ -100,10 +100,17 @@ class FairRun:
                 self._execution.take(step)
 
     def _end_faults(self) -> None:
-        """Resume the disks, correct the wall clocks, and reset half-open connections as keep-alive would."""
+        """Resume the disks, correct the wall clocks, and reset half-open connections as keep-alive would.
+
+        The grace period of a `stop` ends too, as when a scenario heals its faults. A process may wait for a
+        lost reply before it exits, because it can rely on being killed in the end.
+        """
         machines = self._execution.machines
         for node in self._nodes:
             self._take(Step("resume_disk", node))
+            if machines[node].is_stopping:
+                self._take(Step("crash", node))
+                self._take(Step("restart", node))
             if machines[node].wall_error_ns:
                 self._take(Step("wall_clock", node, 0))
             for own in list(machines[node].tcp.connections.values()):

@@ -8,7 +8,7 @@ import pytest
 
 import leadersim
 from leadersim.examples import lease, raft
-from leadersim.protocol import NodeId
+from leadersim.protocol import NodeId, Stop
 from sim.steps import fair_run
 from tests.mutants import short
 
@@ -58,6 +58,15 @@ class LongQuarantine(lease.Server):
             self.host.timer("quarantine", super().start).set(200 * self.ttl)
 
 
+class WaitsAtStop(lease.Contender):
+    """Correct: at SIGTERM it stops asking for the lease, and waits to be killed."""
+
+    def __init__(self, *arguments: Any) -> None:
+        super().__init__(*arguments)
+        self.handlers[Stop] = lambda source, stop: self.request_timer.cancel()
+
+
+WAITS_AT_STOP = short.with_process(lease.SPEC, WaitsAtStop)
 NEVER_STEPS_DOWN = short.with_process(raft.SPEC, NeverStepsDown)
 NEVER_GRANTS = short.with_process(lease.SPEC, NeverGrants, "server")
 LONG_QUARANTINE = short.with_process(lease.SPEC, LongQuarantine, "server")
@@ -118,6 +127,10 @@ def test_it_is_impossible_where_no_leader_is_guaranteed(
     steps: list[dict[str, Any]], protocol: str, drift: object
 ) -> None:
     assert list(recover_after(steps, protocol, drift).impossible) == [len(steps) + 1]
+
+
+def test_a_process_that_has_not_exited_after_a_stop_is_killed_and_restarted() -> None:
+    assert recover_after([*do("crash", "n2"), *do("stop", "n1")], f"{__name__}:WAITS_AT_STOP", nodes=2)
 
 
 def test_a_half_open_connection_does_not_block_it() -> None:
