@@ -272,7 +272,12 @@ class CommitOnQuorum(LogInvariant):
     earlier ones. A follower's commit is checked only if it is the first at that index.
 
     In protocols with votes, the entry must also be from the leader's own term, because an older entry can
-    still be overwritten however many copies it has (Figure 8).
+    still be overwritten although a majority has it (Figure 8). The exception is an entry that every server
+    has (§5.4.2), since no server without it is left to win an election. That needs two more conditions:
+
+    - Every voter has saved the leader's term or a later one. Otherwise a delayed message from an earlier
+      leader could still replace the entry.
+    - The membership is not changing. Otherwise a server that this leader no longer counts could be elected.
     """
 
     name = "commit_on_quorum"
@@ -280,11 +285,26 @@ class CommitOnQuorum(LogInvariant):
     def on_decided(self, node: str, index: int, entry: Entry) -> None:
         """Check the entry's term, and that a majority of each voter set has the entry on disk."""
         term = self.history.leading.get(node, entry.term)
-        if entry.term != term and self.view.durable_vote(node) is not None:
+        is_inherited = entry.term != term and self.view.durable_vote(node) is not None
+        if is_inherited and not self._is_on_every_voter(node, term, index, entry):
             evidence = f"{node}, leader of term {term}, committed index {index} of term {entry.term}"
             self.report((node, index), (node,), evidence)
         for voters in self.history.voters.get(node, (self.view.servers,)):
             self._count(node, index, entry, voters)
+
+    def _is_on_every_voter(self, leader: str, term: int, index: int, entry: Entry) -> bool:
+        """Return whether all servers agree on the voters, and each voter has saved the entry and the term."""
+        voter_sets = self.history.voters.get(leader, (self.view.servers,))
+        is_joint = len(voter_sets) > 1
+        is_disputed = any(other != voter_sets for other in self.history.voters.values())
+        if is_joint or is_disputed:
+            return False
+        for voter in voter_sets[0]:
+            vote = self.view.durable_vote(voter)
+            has_term = vote is not None and vote[0] >= term
+            if not (has_term and _holds(self.view.durable_log(voter), index, entry)):
+                return False
+        return True
 
     def _count(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
         # This runs at every commit, so it inlines `_holds` and stops as soon as it has a majority.

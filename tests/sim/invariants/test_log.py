@@ -38,6 +38,15 @@ INHERITED: list[Event] = [
     ("led", "n1", 2),
     ("committed", "n1", 1, 2),
 ]
+VOTERS = ("n1", "n2", "n3")
+
+
+def commit_inherited(*differences: Event) -> list[Event]:
+    """Let n1 commit an entry of term 1 in term 2. But for the differences, all servers have saved both."""
+    votes = [("vote", node, 2, "n1") for node in VOTERS]
+    return [*INHERITED[:-1], *votes, *differences, INHERITED[-1]]
+
+
 SAVED: list[Event] = [
     ("term_seen", "n2", 1),
     ("appended", "n2", 0, 0, (A1, B1, C1)),
@@ -282,7 +291,29 @@ BROKEN: dict[str, Broken] = {
     ),
     "copies of an entry of an earlier term are counted (Raft §5.4.2, Figure 8)": (
         CommitOnQuorum,
-        [*INHERITED[:-1], ("vote", "n1", 2, "n1"), INHERITED[-1]],
+        commit_inherited(("disk", "n3", [])),
+        ("n1",),
+        "n1, leader of term 2, committed index 1 of term 1",
+    ),
+    "all have an entry of an earlier term, but one would still obey an earlier leader": (
+        CommitOnQuorum,
+        commit_inherited(("vote", "n3", 1, None)),
+        ("n1",),
+        "n1, leader of term 2, committed index 1 of term 1",
+    ),
+    "all have an entry of an earlier term, but the configuration is joint": (
+        CommitOnQuorum,
+        commit_inherited(*(("membership", node, ("n1", "n2"), VOTERS, ()) for node in VOTERS)),
+        ("n1",),
+        "n1, leader of term 2, committed index 1 of term 1",
+    ),
+    "all voters have an entry of an earlier term, but not a server that does not know of its removal": (
+        CommitOnQuorum,
+        commit_inherited(
+            ("disk", "n3", []),
+            ("membership", "n1", ("n1", "n2"), (), ()),
+            ("membership", "n3", VOTERS, (), ()),
+        ),
         ("n1",),
         "n1, leader of term 2, committed index 1 of term 1",
     ),
@@ -492,6 +523,16 @@ LEGAL: dict[str, tuple[type[Invariant], list[Event]]] = {
         ],
     ),
     "a leader of ZooKeeper commits the history that it has brought to a quorum": (CommitOnQuorum, INHERITED),
+    "an entry of an earlier term is stored on every server (Raft §5.4.2), and one has a later term": (
+        CommitOnQuorum,
+        commit_inherited(("vote", "n3", 3, None)),
+    ),
+    "only a learner lacks that entry": (
+        CommitOnQuorum,
+        commit_inherited(
+            ("disk", "n3", []), *(("membership", node, ("n1", "n2"), (), ("n3",)) for node in VOTERS)
+        ),
+    ),
     "a follower repeats what its leader decided": (CommitOnQuorum, follower("committed", "n2", 0, 1)),
     "it does so after the leader stepped down": (CommitOnQuorum, follower("followed", "n1", "higher_term")),
     "it does so after the leader crashed": (CommitOnQuorum, follower("crashed", "n1")),
