@@ -83,6 +83,17 @@ def test_looking_at_the_clock_ends_the_split_brain_of_the_kubernetes_clients() -
     assert (checked.metrics["split_brain_time"], checked.metrics["stale_writes"]) == (0, 1)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("row", [ROWS[9], ROWS[11]], ids=lambda row: row.module)
+def test_a_pause_during_a_renewal_does_not_extend_a_kubernetes_lease(row: Row) -> None:
+    """The leader reads the reply after the pause, when its successor is already leading."""
+    renewal = {"event": "request_sent", "request": "PUT", "nth": 2}
+    run = leadersim.run(scenario(row, {"when": renewal, "pause": "that node", "for": "30s"}, duration_s=45))
+
+    assert len(run.leaderships) >= 2
+    assert run.metrics["split_brain_time"] == 0
+
+
 @pytest.mark.soak
 def test_the_partition_is_short_enough_to_show_a_late_write() -> None:
     """A longer partition would make the table suggest that a clock check prevents stale writes."""

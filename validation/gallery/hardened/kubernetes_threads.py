@@ -1,5 +1,6 @@
-"""LeaderElection of the official Kubernetes client, whose deadline the leader looks at itself."""
+"""LeaderElection of the official Kubernetes client, with a lease that counts from before each request."""
 
+import time
 import uuid
 
 from kubernetes import client
@@ -10,17 +11,17 @@ from leadersim import leading, servers, service
 
 
 def main() -> None:
-    """Lead for 15 s after each renewal, and end when the lease is lost."""
+    """Lead for 15 s from the start of each renewal, because a pause may delay the reading of its reply."""
     client.Configuration.set_default(client.Configuration(host="http://kubernetes:8080"))
     lock = LeaseLock("example", "default", uuid.uuid4())
     election = leaderelection.LeaderElection(electionconfig.Config(lock, 17, 15, 5, print, print))
-
-    def until() -> float:
-        mine = election.observed_record and election.observed_record.holder_identity == lock.identity
-        return election.observed_time_milliseconds / 1000 + 15 if mine else 0.0
-
-    leading(until=until)
-    election.run()
+    until = 0.0
+    leading(until=lambda: until)
+    while True:
+        asked = time.monotonic()
+        if election.try_acquire_or_renew():
+            until = asked + 15
+        time.sleep(5)
 
 
 SPEC = service(main, {"kubernetes": servers.kubernetes})
