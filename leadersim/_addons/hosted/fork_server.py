@@ -323,6 +323,7 @@ def _import(channel: Connection) -> list[str]:
         import_module(module)
         if program.prepare is not None:
             program.prepare()
+        isolation.load_kubernetes_classes()
     for name, value in vars(sys.modules[module]).items():
         if type(value) is ProtocolSpec:  # so that looking it up does not import the module again
             registry.register(value, f"{module}:{name}")
@@ -374,7 +375,6 @@ def _outcome(request: _RunRequest[Any]) -> Any:
     """Return the result of a run, or the exception that the client is to raise."""
     from leadersim._addons.hosted.stdlib import patches
 
-    sys.dont_write_bytecode = True
     patches.ServiceOutput.shown = request.echo
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn

@@ -8,6 +8,7 @@ library keeps for a process is exchanged when another process takes its turn.
 
 from __future__ import annotations
 
+import ast
 import atexit
 import concurrent.futures.thread
 import datetime
@@ -25,7 +26,7 @@ from collections import deque
 from collections.abc import Callable, Iterable
 from copy import copy
 from importlib import import_module
-from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec
+from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec, SourceFileLoader
 from itertools import count, filterfalse
 from operator import getitem, setitem
 from types import FunctionType, ModuleType
@@ -146,6 +147,26 @@ def _load(spec: ModuleSpec, real: Any = _bootstrap._load_unlocked) -> ModuleType
     if not isinstance(context, ImportContext | None):
         patches.install_stable_hashes()  # before the next module creates instances of its classes
     return module
+
+
+def load_kubernetes_classes() -> None:
+    """Load the classes of the Kubernetes client that imported modules mention, such as `client.CoreV1Api`.
+
+    The client imports each class when it is first used, so every run would import it again. Loading all of
+    its hundreds of classes would take too long. A class that is missed here is still loaded by the run.
+    """
+    client = sys.modules.get("kubernetes.client")
+    if client is None:
+        return
+    package = sys.modules["kubernetes"]
+    for module in list(sys.modules.values()):
+        names = getattr(module, "__dict__", {})
+        loader = names.get("__loader__")
+        uses_client = any(value is client or value is package for value in names.values())
+        if uses_client and isinstance(loader, SourceFileLoader):
+            for node in ast.walk(ast.parse(loader.get_data(loader.path))):
+                if isinstance(node, ast.Attribute):
+                    getattr(client, node.attr, None)
 
 
 def imports_in_progress() -> list[str]:

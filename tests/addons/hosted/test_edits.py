@@ -46,6 +46,15 @@ def test_the_fork_server_is_kept_until_a_module_is_edited(folder: Path) -> None:
 
 
 @pytest.mark.slow
+def test_a_module_that_is_imported_during_a_run_keeps_its_bytecode(folder: Path) -> None:
+    source = SERVICE.replace(", edited_rule", "").replace("(nodes=2):", "(nodes=2):\n    import edited_rule")
+    (folder / "late_service.py").write_text(source)
+
+    assert leadersim.run({"protocol": "late_service:SPEC", "duration": "2s"}).status == "pass"
+    assert list(folder.glob("__pycache__/edited_rule.*.pyc"))
+
+
+@pytest.mark.slow
 def test_each_call_has_the_current_environment(folder: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     source = "import os\n" + SERVICE.replace("edited_rule.LEADERS", "os.environ['LEADERS']")
     (folder / "configured_service.py").write_text(source)

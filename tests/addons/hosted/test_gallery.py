@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
 import leadersim
+from leadersim._addons.hosted import fork_server
 from sim.trace.records import Violated
 from tests.support.paths import ROOT
 from validation.gallery.__main__ import FAULTS, ROWS, Row, cell, scenario
@@ -72,6 +75,17 @@ def test_runs_of_a_library_are_the_same_elsewhere(row: Row) -> None:
 @pytest.mark.parametrize("row", ROWS, ids=lambda row: row.module)
 def test_runs_of_every_library_are_the_same_elsewhere(row: Row) -> None:
     same_elsewhere(row, range(2, 4))
+
+
+@pytest.mark.slow
+def test_the_kubernetes_classes_that_a_service_uses_are_imported_before_its_runs() -> None:
+    """`LeaseLock` uses `client.CoordinationV1Api`, which the client would import only when it is called."""
+    leadersim.run(scenario(ROWS[9], FAULT) | {"duration": "1s", "faults": []})
+    server = fork_server._servers[os.getpid(), f"validation.gallery.{ROWS[9].module}", os.getcwd()]
+    imported = {Path(file).name for file in server._modified_ns}
+
+    assert "coordination_v1_api.py" in imported
+    assert "batch_v1_api.py" not in imported
 
 
 @pytest.mark.slow
