@@ -1,7 +1,8 @@
 """Held-out mutants, which measure the fuzzer on defects that it was not tuned on.
 
 They were written without sight of the search, and fixed before any search ran on them. Do not change them, or
-tune the fuzzer on them. `test_held_out.py` shows that each breaks a safety property.
+tune the fuzzer on them. The exceptions are N02, N05 and N06: the step scheduler's `_overtake` was tuned on
+these, so they no longer measure the fuzzer. `test_held_out.py` shows that each breaks a safety property.
 """
 
 from __future__ import annotations

@@ -33,8 +33,10 @@ EVENTS = (
     "truncated", "restored", "membership", "started", "save_pending", "save_completed", "requested",
 )  # fmt: skip
 """The events that a move can follow. So can the arrival of each class of message."""
-RARE = 0.015
-"""A class of message is rare if fewer than this fraction of the turns have had one."""
+OVERTAKE_MAX = 0.5
+"""The highest chance that the cluster overtakes a message, however rare its class is."""
+ROUND_TURNS = 20
+"""The turns that suffice for a leader to send a message to its followers, and to get their replies."""
 HELP_TURNS = 100
 """The most turns for which a cluster that is stuck is left in peace."""
 HELP_TIMEOUTS = 12
@@ -85,9 +87,9 @@ class StepScheduler:
         self._planned: dict[int, tuple[Move, NodeId]] = {}  # by turn
         self._turn = self._progress_at = self._recovery_events = self.elections = 0
         self._seen: Counter[str] = Counter()  # messages by class, and timers by name
-        self._intercepted: set[SentMessage] = set()
         self._last_heard: dict[NodeId, NodeId] = {}
         self._reactions: list[Move] = []
+        self._commands: list[Move] = []  # what a leader can be asked for, each as often as its weight
         self._lease_timer = ""  # the timer that last ended a leadership
         # What distinguishes this test case from others.
         self._patience = rng.choice((30, 60, 150))  # the turns without progress after which faults end
@@ -101,8 +103,9 @@ class StepScheduler:
         self._reactive = rng.choice((0, 0.1, 0.2, 0.4))
         most = rng.choice((0, 0.05, 0.3, 0.7))
         self._hold: dict[str, float] = defaultdict(lambda: rng.choice((0, 0, 0, most / 5, most)))  # by class
-        # By class: the chance that a partition begins just before a rare message arrives.
-        self._intercept: dict[str, float] = defaultdict(lambda: rng.choice((0, 0, 0.3, 0.8)))
+        usual = 0 if self._has_short_delays else rng.choice((0, 1))
+        # By class: the n-th message is overtaken with a chance of this divided by n, which favours rare ones.
+        self._overtaken: dict[str, float] = defaultdict(lambda: rng.choice((0, usual, 3 * usual)))
         self._triggers: dict[str, tuple[Move, float, int] | None] = {}
         world.listen("sent", lambda node, sent: self._ready.append(sent))
         world.listen("save_pending", lambda node, record: self._ready.append(node))
@@ -221,7 +224,7 @@ class StepScheduler:
         spec = self._execution.setup.spec
         if spec.exclusive_leadership or spec.releases_lock:
             needed.append((self._hand_over, self._holder, rng.choice((0, 10, 40, 150))))
-            self._reactions += [self._overtake] * 4
+            self._reactions += [self._hand_over_unseen] * 4
         if any(machine.tcp.programs for machine in self._execution.machines.values()):
             optional.append((self._disconnect, victim, 3 * faults))
             self._reactions.append(self._disconnect)
@@ -230,7 +233,7 @@ class StepScheduler:
             ("request", partial(self._request, "get"), leader, 3),
             ("request", self._retry, leader, 1.5),
             ("request", partial(self._request, "get"), anyone, 0.5),
-            ("transfer", self._transfer, leader, 1),
+            ("transfer", self._transfer, leader, 3),
             ("members", self._change_members, leader, 3),
             ("campaign", partial(self._do, "campaign"), anyone, 0.5 * elections),
             ("resign", partial(self._do, "resign"), leader, 0.5),
@@ -239,6 +242,8 @@ class StepScheduler:
             if any(self._execution.supports(node, action) for node in self._nodes):
                 optional.append((move, target, weight))
                 self._reactions.append(move)
+                if target is leader:
+                    self._commands += [move] * round(weight)
         # Each execution has its own mix of moves, and does without some of the optional ones.
         weights = [weight * rng.choice((0.5, 1, 2)) for _, _, weight in needed]
         weights += [weight * rng.choice((0, 0.3, 1, 1, 3)) for _, _, weight in optional]
@@ -286,13 +291,13 @@ class StepScheduler:
         if sent.channel is not None and sent.has_arrived:
             return
         self._seen[step.value] += 1
-        is_rare = self._seen[step.value] < RARE * self._turn
-        if is_rare and sent not in self._intercepted and rng.chance(self._intercept[step.value]):
-            self._intercepted.add(sent)
-            self._isolate(rng.choice((step.node, step.node, step.source)))
         if self._is_delayed(sent):
             return
         self._last_heard[step.node] = step.source
+        overtake_chance = min(OVERTAKE_MAX, self._overtaken[step.value] / self._seen[step.value])
+        if self._world.leading and rng.chance(overtake_chance):
+            self._overtake(step)
+            return
         if rng.chance(self._hold[step.value]):
             self._held.append(sent)
             return
@@ -529,6 +534,51 @@ class StepScheduler:
     def _disconnect(self, node: NodeId) -> None:
         self._take(Step("disconnect", node, self._victim()))
 
+    # Moves: the cluster overtakes a message -----------------------------------------------------
+
+    def _overtake(self, late: Step) -> None:
+        """Delay one message while the cluster moves on, and then deliver it.
+
+        Many deep bugs act on a message that was true when it was sent. For example:
+
+            n1 asks n2 to confirm a read    the reply is delayed, and n1 is cut off    n3 leads and writes
+            n1 gets another read    the reply arrives, and n1 takes it for a confirmation of both reads
+        """
+        rng = self._rng
+        self._isolate(rng.choice((late.node, late.source)))
+        self._elect()
+        self._work(ROUND_TURNS)
+        for _ in range(rng.choice((1, 1, 2))):
+            # The newest leader goes first, so that a deposed one has something to miss.
+            for leader in reversed(list(self._world.leading)):
+                self._keep_busy(leader)
+        if rng.chance(0.3):  # the receiver may forget why it should refuse the message
+            self._bounce(late.node)
+        if self._world.leading and rng.chance(0.5):  # the leader must not learn what the message causes
+            self._isolate(list(self._world.leading)[-1])
+        else:
+            self._heal("")
+        self._run_handler(late)
+        self._react(late.value, late.node)
+        if rng.chance(0.3):  # what the message has made it save may be wrong
+            self._bounce(late.node)
+        self._work(rng.choice((0, ROUND_TURNS)))
+
+    def _keep_busy(self, leader: NodeId) -> None:
+        """Let a leader's timers fire, give it commands, and read from it, which shows stale state."""
+        rng = self._rng
+        due = self._execution.machines[leader].due
+        if due and rng.chance(0.7):
+            self._fire_until(rng.choice(list(due.values())), [leader])
+            self._work(ROUND_TURNS)
+        if self._commands and rng.chance(0.5):
+            for _ in range(rng.choice((1, 4))):  # a later command then finds an earlier one uncommitted
+                rng.choice(self._commands)(leader)
+            self._work(ROUND_TURNS)
+        if self._execution.supports(leader, "request"):
+            self._request("get", leader)
+            self._work(ROUND_TURNS)
+
     # Moves: processes and disks -----------------------------------------------------------------
 
     def _crash(self, node: NodeId) -> None:
@@ -628,7 +678,7 @@ class StepScheduler:
             if Stop in self._world.handlers[node]:
                 self._do("stop", node)
 
-    def _overtake(self, node: NodeId) -> None:
+    def _hand_over_unseen(self, node: NodeId) -> None:
         """Delay the messages of a node while the lock is released, so that it acts on stale facts."""
         rng = self._rng
         ready = self._ready

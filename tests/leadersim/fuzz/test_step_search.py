@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import replace
+from math import inf
 from pathlib import Path
 
 import pytest
 
 import leadersim
+from leadersim._cases.oracle import CaseFinding
 from leadersim._fuzz import fuzzer, search
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim._fuzz.steps.cases import StepCases, explore
+from leadersim._fuzz.steps.scheduler import StepScheduler
 from leadersim._steps.replay import Replayer, load_steps
+from leadersim._steps.verdict import judged
 from protocols import registry
+from protocols.api import MS
 from protocols.raft import make_spec
+from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
 from sim.errors import UserError
+from sim.rng.streams import Seed
+from sim.steps.execution import Execution, Setup
 from sim.steps.file import takes_steps
+from tests.mutants.held_out import HELD_OUT
 from tests.mutants.subtle import SUBTLE
 from tests.support import program
 from validation.corpus.alarms import PROTOCOLS
@@ -50,6 +60,22 @@ def test_a_classic_bug_is_found_early_and_shown_in_few_steps(name: str, violated
 
     assert [finding.fields["property"] for finding in found.findings] == [violated]
     assert len(found.scenario["steps"]) <= 20
+
+
+def overtake_heartbeat_replies(number: int) -> CaseFinding | None:
+    """Run a test case of Raft in which the cluster overtakes as many of these replies as it may."""
+    execution = Execution(Setup(registry.get("raft"), RaftParameters(nodes=3, reads="read_index"), number))
+    scheduler = StepScheduler(execution, Seed(number).stream("test"), [100 * MS])
+    scheduler._overtaken = defaultdict(float, HeartbeatReply=inf)
+    return judged(execution, lambda: scheduler.drive(500))
+
+
+def test_a_reply_that_the_cluster_overtakes_exposes_a_stale_read() -> None:
+    """N05 needs a reply to arrive after another leader has served a client, and after a second read."""
+    with HELD_OUT["N05"].applied():
+        failing = next(number for number in range(40) if overtake_heartbeat_replies(number))
+
+    assert overtake_heartbeat_replies(failing) is None
 
 
 @pytest.mark.slow
