@@ -5,7 +5,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Iterator, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any
 
@@ -81,7 +81,7 @@ ROWS = (
 )
 
 
-def scenario(row: Row, fault: dict[str, str], duration_s: int = 120) -> dict[str, Any]:
+def scenario(row: Row, fault: Mapping[str, object], duration_s: int = 120) -> dict[str, Any]:
     """Return a scenario in which the leader of the row's service suffers the fault."""
     return {
         "schema": 3,

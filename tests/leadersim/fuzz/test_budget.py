@@ -99,11 +99,11 @@ def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
 
 @pytest.mark.slow
 def test_the_default_search_ends_when_its_work_is_done(monkeypatch: pytest.MonkeyPatch) -> None:
-    two_families = leadersim.fuzz("lock-server", cases=2 * GROUP_SIZE).stats
+    two_families = leadersim.fuzz("bully", cases=2 * GROUP_SIZE).stats
     monkeypatch.setattr(search, "WORK", two_families.work)
     monkeypatch.setattr(search, "CASES_MIN", 1)
 
-    assert leadersim.fuzz("lock-server").stats.cases == two_families.cases
+    assert leadersim.fuzz("bully").stats.cases == two_families.cases
 
 
 def test_fuzz_stops_at_the_first_of_two_limits(capsys: pytest.CaptureFixture[str]) -> None:

@@ -15,6 +15,7 @@ from leadersim.examples import lease
 from leadersim.protocol import SECOND, NodeId, parameter
 from protocols import registry
 from tests.mutants.short import with_process
+from validation.corpus.alarms import PROTOCOLS
 from validation.corpus.mutants import corpus
 
 
@@ -94,3 +95,9 @@ def test_a_setting_that_is_kept_is_in_no_option() -> None:
     for option in list_raft_options("voter_stickiness"):
         assert "voter_stickiness" not in option
         assert option.get("reads") != "lease"
+
+
+@pytest.mark.soak
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_option_cases_raise_no_false_alarm(protocol: str) -> None:
+    assert list_violations(protocol) == []

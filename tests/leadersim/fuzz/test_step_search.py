@@ -93,8 +93,7 @@ def test_a_counterexample_is_short_and_is_tried_first_next_time(tmp_path: Path) 
 def test_a_list_of_steps_that_shrinking_leaves_long_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     """The shrinker is replaced by one that changes nothing."""
     monkeypatch.setattr(fuzzer, "shrink_steps", lambda execution, finding, cases, keep: keep(execution))
-    with SUBTLE["S01"].applied():
-        found = leadersim.fuzz("raft", cases=500)
+    found = leadersim.fuzz("tests.mutants.short:COUNTS_FROM_NEWEST", cases=200)
 
     assert len(found.scenario["steps"]) > 25
     assert [finding.code for finding in found.findings] == ["invariant-violated", "large-counterexample"]
