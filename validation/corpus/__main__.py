@@ -1,6 +1,6 @@
-"""`make -C validation corpus`: which mutants the fuzzer finds, by which property, and how fast.
+"""`make -C validation corpus`: which mutants the fuzzer finds, by which property, and how soon.
 
-python -m validation.corpus R01 X02 --for 20                     # print the results for these mutants
+python -m validation.corpus R01 X02 --seed 7                     # print the results for these mutants
 python -m validation.corpus --write tests/mutants/corpus.md R01  # also update their rows in the table
 """
 
@@ -15,6 +15,7 @@ from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimi
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweep.pools import Pool
 from sim.steps.file import has_steps
+from sim.trace.wording import join_words
 from validation.corpus.mutants import WHY_NOT, CorpusEntry, corpus
 
 HEAD = """\
@@ -24,27 +25,33 @@ Each row is a mutant: one of our protocols with one deliberate defect. Where a r
 a document, the defect is modelled on that source. The other rows are plausible implementation errors; we do
 not claim that a real system had them. The IDs are those in `tests/mutants`.
 
-Each mutant was fuzzed on one core with the same seed, until the first counterexample or for the CPU seconds
-in its row. The fuzzer was tuned on all of them except the D and N series, and another seed would miss
-somewhat different ones. `make -C validation corpus` regenerates the table.
+Each mutant got the search that users get: `leadersim fuzz` with its default seed and budget. The last column
+counts the test cases up to the first counterexample, and is the same on every machine. Only the mutants that
+should be harmless or unreachable got a shorter search. The fuzzer was tuned on all mutants except the D
+series and most of the N series, and another seed would miss somewhat different ones.
+`make -C validation corpus` regenerates the table.
 
 {found} of {all} were found. {harmless} others should be harmless or unreachable here.
-Of the rest, {percent:.0f} % were found.
+Of the rest, {percent:.0f} % were found. The search missed {missed}.
 
-| mutant | defect | protocol | found by | CPU s |
+| mutant | defect | protocol | found by | test cases |
 |---|---|---|---|---|
 """
 ROW = re.compile(r"^\| ([A-Z]\d+\w*) \| (.*) \| (.*) \| (.*) \| (.*) \|$", re.M)
 NOT_FOUND = "not found"
 HARMLESS = re.compile(f"^{NOT_FOUND}.*; (harmless|unreachable)")
+HARMLESS_CASES = 70
+"""The length of the search for a mutant that should be harmless. A full one would add minutes for each."""
 
 
-def fuzz(entry: CorpusEntry, seed: int, budget_s: float) -> tuple[str, ...]:
-    """Fuzz one mutant and return its row: ID, defect, protocol, violated property and CPU seconds."""
+def fuzz(entry: CorpusEntry, seed: int) -> tuple[str, ...]:
+    """Fuzz one mutant and return its row: ID, defect, protocol, violated property and number of cases."""
+    missed = f"{NOT_FOUND}; {WHY_NOT[entry.number]}" if entry.number in WHY_NOT else NOT_FOUND
+    limits = SearchLimits(cases=HARMLESS_CASES if HARMLESS.search(missed) else None)
     stats = FuzzStats()
     with entry.patched:
         target = FuzzTarget(entry.protocol)
-        counterexample = FuzzSearch(target, first_case(seed), stats).run(SearchLimits(budget_s), Pool())
+        counterexample = FuzzSearch(target, first_case(seed), stats).run(limits, Pool())
     original = entry.original
     if counterexample is not None:
         unmutated = {**counterexample.case, "protocol": {**counterexample.case["protocol"], "name": original}}
@@ -53,12 +60,11 @@ def fuzz(entry: CorpusEntry, seed: int, budget_s: float) -> tuple[str, ...]:
         else:
             alarm = judge(unmutated, steps=counterexample.steps)
         assert alarm is None, f"{entry.number}: {original} without the mutation fails as well: {alarm}"
-    why = f"; {WHY_NOT[entry.number]}" if entry.number in WHY_NOT else ""
-    outcome = counterexample.finding.property if counterexample else f"{NOT_FOUND} in {budget_s:g} s{why}"
+    outcome = counterexample.finding.property if counterexample else missed
     if counterexample is not None:
         outcome += " (steps)" if has_steps(counterexample.case) else " (scenario)"
     description = re.sub(r"^[A-Z]\d+\w?: ", "", entry.description).rstrip(".").replace("|", "/")
-    return entry.number, description, original, outcome, f"{stats.cpu_s:.1f}"
+    return entry.number, description, original, outcome, str(stats.cases)
 
 
 def renew(path: Path, new: tuple[str, ...]) -> None:
@@ -66,10 +72,16 @@ def renew(path: Path, new: tuple[str, ...]) -> None:
     text = path.read_text("utf-8") if path.exists() else ""
     rows = {match[1]: match.groups() for match in ROW.finditer(text)} | {new[0]: new}
     lines = "".join(f"| {' | '.join(rows[number])} |\n" for number in sorted(rows))
-    found = sum(not row[3].startswith(NOT_FOUND) for row in rows.values())
-    harmless = sum(bool(HARMLESS.search(row[3])) for row in rows.values())
-    percent = 100 * found / (len(rows) - harmless)
-    head = HEAD.format(found=found, all=len(rows), harmless=harmless, percent=percent)
+    not_found = [number for number in sorted(rows) if rows[number][3].startswith(NOT_FOUND)]
+    missed = [number for number in not_found if not HARMLESS.search(rows[number][3])]
+    found = len(rows) - len(not_found)
+    head = HEAD.format(
+        found=found,
+        all=len(rows),
+        harmless=len(not_found) - len(missed),
+        percent=100 * found / (found + len(missed)),
+        missed=join_words(missed) if missed else "none",
+    )
     path.write_text(head + lines, "utf-8")
 
 
@@ -79,8 +91,7 @@ def main() -> None:
         description=__doc__, formatter_class=argparse.RawDescriptionHelpFormatter
     )
     parser.add_argument("numbers", nargs="*")
-    parser.add_argument("--for", dest="budget_s", type=float, default=60)
-    parser.add_argument("--seed", type=int, default=1)
+    parser.add_argument("--seed", type=int, default=0)
     parser.add_argument("--half", choices=["even", "odd"])
     parser.add_argument("--write", type=Path, metavar="FILE")
     options = parser.parse_args()
@@ -91,9 +102,7 @@ def main() -> None:
     if options.half:
         chosen = chosen[options.half == "odd" :: 2]
     for number in chosen:
-        is_harmless = HARMLESS.search(f"{NOT_FOUND}; {WHY_NOT.get(number, '')}")
-        budget_s = options.budget_s / 6 if is_harmless else options.budget_s
-        row = fuzz(entries[number], options.seed, budget_s)
+        row = fuzz(entries[number], options.seed)
         print("  ".join(row), flush=True)
         if options.write:
             renew(options.write, row)

@@ -46,7 +46,6 @@ WHY_NOT: dict[str, str] = {
     "Z15": "harmless; nobody follows such a leader, which gives up after initLimit",
     "Z16": "harmless; nobody answers where the leader was, and the server looks again",
     "Z22": "harmless; whoever has a quorum of votes has all that was committed",
-    "Z23": "slow; a pause is as long as the silence before it, and the fuzzer waits longer",
     "Z25": "unreachable; no run creates two thousand million nodes",
 }
 """Mutant ID -> why the fuzzer misses it. A harmless or unreachable mutant should violate nothing here."""
