@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import os
 import subprocess
 import sys
+from pathlib import Path
 
 import pytest
 
 import leadersim
+from leadersim._addons.hosted import fork_server
 from sim.trace.records import Violated
 from tests.support.paths import ROOT
 from validation.gallery.__main__ import FAULTS, ROWS, Row, cell, scenario
@@ -75,12 +78,34 @@ def test_runs_of_every_library_are_the_same_elsewhere(row: Row) -> None:
 
 
 @pytest.mark.slow
+def test_the_kubernetes_classes_that_a_service_uses_are_imported_before_its_runs() -> None:
+    """`LeaseLock` uses `client.CoordinationV1Api`, which the client would import only when it is called."""
+    leadersim.run(scenario(ROWS[9], FAULT) | {"duration": "1s", "faults": []})
+    server = fork_server._servers[os.getpid(), f"validation.gallery.{ROWS[9].module}", os.getcwd()]
+    imported = {Path(file).name for file in server._modified_ns}
+
+    assert "coordination_v1_api.py" in imported
+    assert "batch_v1_api.py" not in imported
+
+
+@pytest.mark.slow
 def test_looking_at_the_clock_ends_the_split_brain_of_the_kubernetes_clients() -> None:
     """The library's example keeps leading when it is cut off. With the check, only one write is stale."""
     example, checked = (leadersim.run(scenario(row, FAULT) | SHORT) for row in ROWS[8:10])
 
     assert example.metrics["split_brain_time"]
     assert (checked.metrics["split_brain_time"], checked.metrics["stale_writes"]) == (0, 1)
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("row", [ROWS[9], ROWS[11]], ids=lambda row: row.module)
+def test_a_pause_during_a_renewal_does_not_extend_a_kubernetes_lease(row: Row) -> None:
+    """The leader reads the reply after the pause, when its successor is already leading."""
+    renewal = {"event": "request_sent", "request": "PUT", "nth": 2}
+    run = leadersim.run(scenario(row, {"when": renewal, "pause": "that node", "for": "30s"}, duration_s=45))
+
+    assert len(run.leaderships) >= 2
+    assert run.metrics["split_brain_time"] == 0
 
 
 @pytest.mark.soak

@@ -2,21 +2,31 @@
 
 from __future__ import annotations
 
+from collections import defaultdict
 from dataclasses import replace
+from math import inf
 from pathlib import Path
 
 import pytest
 
 import leadersim
+from leadersim._cases.oracle import CaseFinding
 from leadersim._fuzz import fuzzer, search
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim._fuzz.steps.cases import StepCases, explore
+from leadersim._fuzz.steps.scheduler import StepScheduler
 from leadersim._steps.replay import Replayer, load_steps
+from leadersim._steps.verdict import judged
 from protocols import registry
+from protocols.api import MS
 from protocols.raft import make_spec
+from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
 from sim.errors import UserError
+from sim.rng.streams import Seed
+from sim.steps.execution import Execution, Setup
 from sim.steps.file import takes_steps
+from tests.mutants.held_out import HELD_OUT
 from tests.mutants.subtle import SUBTLE
 from tests.support import program
 from validation.corpus.alarms import PROTOCOLS
@@ -52,6 +62,22 @@ def test_a_classic_bug_is_found_early_and_shown_in_few_steps(name: str, violated
     assert len(found.scenario["steps"]) <= 20
 
 
+def overtake_heartbeat_replies(number: int) -> CaseFinding | None:
+    """Run a test case of Raft in which the cluster overtakes as many of these replies as it may."""
+    execution = Execution(Setup(registry.get("raft"), RaftParameters(nodes=3, reads="read_index"), number))
+    scheduler = StepScheduler(execution, Seed(number).stream("test"), [100 * MS])
+    scheduler._overtaken = defaultdict(float, HeartbeatReply=inf)
+    return judged(execution, lambda: scheduler.drive(500))
+
+
+def test_a_reply_that_the_cluster_overtakes_exposes_a_stale_read() -> None:
+    """N05 needs a reply to arrive after another leader has served a client, and after a second read."""
+    with HELD_OUT["N05"].applied():
+        failing = next(number for number in range(40) if overtake_heartbeat_replies(number))
+
+    assert overtake_heartbeat_replies(failing) is None
+
+
 @pytest.mark.slow
 def test_a_counterexample_is_short_and_is_tried_first_next_time(tmp_path: Path) -> None:
     with SUBTLE["S01"].applied():
@@ -67,8 +93,7 @@ def test_a_counterexample_is_short_and_is_tried_first_next_time(tmp_path: Path) 
 def test_a_list_of_steps_that_shrinking_leaves_long_is_reported(monkeypatch: pytest.MonkeyPatch) -> None:
     """The shrinker is replaced by one that changes nothing."""
     monkeypatch.setattr(fuzzer, "shrink_steps", lambda execution, finding, cases, keep: keep(execution))
-    with SUBTLE["S01"].applied():
-        found = leadersim.fuzz("raft", cases=500)
+    found = leadersim.fuzz("tests.mutants.short:COUNTS_FROM_NEWEST", cases=200)
 
     assert len(found.scenario["steps"]) > 25
     assert [finding.code for finding in found.findings] == ["invariant-violated", "large-counterexample"]
