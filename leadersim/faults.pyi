@@ -103,7 +103,7 @@ class Campaign(_Campaign):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -123,7 +123,7 @@ class DeleteLock(_DeleteLock):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -144,7 +144,7 @@ class Members(_Members):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -164,7 +164,7 @@ class Transfer(_Transfer):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -185,7 +185,7 @@ class ClockFault(_ClockFault):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -206,7 +206,7 @@ class DiskFault(_DiskFault):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -227,7 +227,7 @@ class Drift(_Drift):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -249,7 +249,7 @@ class Bridge(_Bridge):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -271,7 +271,7 @@ class Cut(_Cut):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -293,7 +293,7 @@ class Degrade(_Degrade):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -314,7 +314,7 @@ class Flap(_Flap):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -336,7 +336,7 @@ class Heal(_Heal):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -356,7 +356,7 @@ class Isolate(_Isolate):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -380,7 +380,7 @@ class Latency(_Latency):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -402,7 +402,7 @@ class Loss(_Loss):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -424,7 +424,7 @@ class Partition(_Partition):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -446,7 +446,7 @@ class ResetConnections(_ResetConnections):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -467,7 +467,7 @@ class Ring(_Ring):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -489,7 +489,7 @@ class Crash(_Crash):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -511,7 +511,7 @@ class Freeze(_Freeze):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -532,7 +532,7 @@ class Pause(_Pause):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -554,7 +554,7 @@ class PowerOff(_PowerOff):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -575,7 +575,7 @@ class Restart(_Restart):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -595,7 +595,7 @@ class Slow(_Slow):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -617,7 +617,7 @@ class Stop(_Stop):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -640,7 +640,7 @@ class Wipe(_Wipe):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)
@@ -661,7 +661,7 @@ class Lose(_Lose):
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
-            until: with `every` or `rate`: stop injecting the fault at this time
+            until: with `every` or `rate`: no further occurrence is due at or after this time
             when: inject the fault when this event occurs, such as {event: leader_elected}
             delay: with `when`: the time from the event to the fault
             times: with `when`: the maximum number of occurrences (default 1)

@@ -23,8 +23,9 @@ def test_it_hits_the_next_holder_of_a_free_lock() -> None:
     assert list_hits_s(load("{every: 6s, crash: leader, for: 1s}", lock)) == [6, 12, 18, 24]
 
 
-@pytest.mark.parametrize(("until", "hits_s"), [("12s", [10]), ("10s", [])])
-def test_occurrences_neither_pile_up_nor_outlast_until(until: str, hits_s: list[int]) -> None:
+@pytest.mark.parametrize("until", ["12s", "10s"])
+def test_an_occurrence_waits_beyond_until_and_earlier_ones_do_not_pile_up(until: str) -> None:
+    """The occurrence at 9 s waits for the first leader, as an entry with `at: 9s` would."""
     fault = f"{{every: 3s, until: {until}, crash: leader}}"
 
-    assert list_hits_s(load(fault, "warm_up=0s", "nodes.start=10s")) == hits_s
+    assert list_hits_s(load(fault, "warm_up=0s", "nodes.start=10s")) == [10]
