@@ -705,6 +705,9 @@ class Metrics(Mapping[str, Value]):
 
     def _count_violations(self, name: str) -> Value:
         """Return the value of `violations.<property>`."""
+        plain = name.removesuffix(".max")
+        if plain in METRICS:
+            raise KeyError(f"'.max' was removed in version 7.0; use '{plain}', which is the run's only value")
         if not name.startswith(VIOLATION_PREFIX):
             raise KeyError(explain_removed_metric(name) or f"unknown metric '{name}'")
         property_name = name.removeprefix(VIOLATION_PREFIX)

@@ -92,6 +92,13 @@ def test_a_removed_metric_or_suffix_is_refused_with_its_replacement(name: str, a
         leadersim.load({"duration": "10s", "protocol": "raft", "expect": {name: 0}})
 
 
+def test_the_metrics_of_a_run_refuse_the_suffix_max_with_its_replacement() -> None:
+    metrics = leadersim.run({"duration": "1s", "protocol": "raft"}).metrics
+
+    with pytest.raises(KeyError, match=r"7\.0; use 'failover_time'"):
+        metrics["failover_time.max"]
+
+
 def test_the_summaries_of_results_are_refused_with_their_replacement() -> None:
     scenario = {"duration": "1s", "protocol": "raft"}
     sweep = leadersim.sweep(scenario, seeds=1, jobs=1)
