@@ -167,6 +167,8 @@ def _draw_bar(ax: Axes, y: float, panel: Panel, summary: Summary | None, color: 
         return
     value = spread.typical.value
     tainted = panel.tainted(summary)
+    if panel.spread is split_brain_time:  # it is red in every plot and timeline
+        color = ANOMALY
     if value:
         ax.barh(y, value - tainted, color=color)
     if tainted:

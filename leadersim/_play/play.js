@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 16d6334a5f2d1fdbf744bc832237aa562d0c292360513696a3000237605afee2
+/* built by `make -C page bundles` from sources with a hash of 765f5cdb02795cfa76cfcb928e6b9806ba613ec88534ce6a08c4f2e79f8b0b69
   With Preact:
   The MIT License (MIT)
   

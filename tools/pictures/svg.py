@@ -1,18 +1,18 @@
 """Fills the templates of the pictures.
 
-GitHub shows an SVG as an image, in which CSS runs but scripts and external files do not. Each picture follows
-the reader's colour scheme, and has its own background in case the page around it has the other one.
+GitHub shows an SVG as an image, in which CSS runs but scripts and external files do not. Viewers other than
+browsers do not know CSS variables, and would draw everything in black, so the colours are written literally.
+Each picture has its own background, in case the page around it is dark.
 """
 
 from __future__ import annotations
 
-import re
 from pathlib import Path
 from typing import Any
 
 from jinja2 import Environment, FileSystemLoader, StrictUndefined
 
-from analysis.render.lanes.element import asset
+from analysis.plots.style import COLORS
 
 HERE = Path(__file__).parent
 FOLDER = HERE.parents[1] / "docs" / "pictures"
@@ -29,5 +29,4 @@ def render(name: str, **values: Any) -> str:
         keep_trailing_newline=True,
         finalize=lambda value: round(value, 2) if isinstance(value, float) else value,
     )
-    colors = re.findall(r"--([\w-]+): light-dark\((#\w+), (#\w+)\)", asset("lanes.css"))
-    return templates.get_template(f"{name}.svg.jinja").render(colors=colors, **values)
+    return templates.get_template(f"{name}.svg.jinja").render(colors=COLORS, **values)
