@@ -9,6 +9,7 @@ from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
 from functools import partial
+from itertools import pairwise
 from operator import attrgetter
 from statistics import fmean
 from textwrap import fill
@@ -90,6 +91,16 @@ def _list_cells(summary: Summary | None, quantities: Sequence[Quantity]) -> list
     if summary is None:
         return [NOT_RUN] + [""] * (len(quantities) - 1)
     return [quantity.cell(summary) for quantity in quantities]
+
+
+def has_overlapping_intervals(cases: Cases) -> bool:
+    """Return whether, in any case, the confidence intervals of two protocols' election times overlap."""
+    for case in cases.each:
+        intervals = sorted(filter(None, map(_find_election_interval, case.summaries)))
+        for (_, earlier_high), (later_low, _) in pairwise(intervals):
+            if later_low <= earlier_high:
+                return True
+    return False
 
 
 def list_footnotes(summaries: Sequence[Summary]) -> list[tuple[str, str]]:

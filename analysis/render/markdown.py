@@ -6,7 +6,7 @@ import html
 import re
 from collections.abc import Iterator, Sequence
 
-from analysis.render.blocks import Block, Code, Paragraph, Section, Table
+from analysis.render.blocks import Block, Code, Lanes, Paragraph, Section, Table
 from analysis.render.finding import Finding
 from analysis.render.lanes.text import plain_picture
 from analysis.render.model import Answer
@@ -20,7 +20,7 @@ _LIST_MARKER = re.compile(r"^(\d+(?=[.)] )|(?=[-+]))")
 def render(answer: Answer) -> str:
     """Return an answer as Markdown, in the order of a page. Of lanes and plots it has only the `picture`."""
     parts = [f"## {_escape(answer.title)}"] if answer.title else []
-    if answer.picture:
+    if isinstance(answer.picture, Lanes):
         parts.append(_fence(plain_picture(answer.picture.metrics.facts)))
     if conclusion := answer.conclusion:
         parts.append(f"**{_escape(conclusion.label)}** {_escape(conclusion.sentences)}".rstrip())

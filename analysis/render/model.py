@@ -6,7 +6,7 @@ from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import dataclass, replace
 from typing import Any
 
-from analysis.render.blocks import Block, Code, Lanes, Paragraph, Section, Table
+from analysis.render.blocks import Block, Code, Lanes, Paragraph, Plot, Section, Table
 from analysis.render.catalogue import Severity
 from analysis.render.finding import MODEL_LIMIT, Finding
 
@@ -80,7 +80,7 @@ class Answer:
         conclusion: The verdict, if there is one.
         steps: What the reader can do next.
         verbose: Whether findings of the severity "detail" are shown.
-        picture: The lanes with which a page or a Markdown file begins, ahead of the conclusion.
+        picture: The lanes or the plot with which a page begins, ahead of the conclusion.
         tabulated: The codes of the findings that `figures` already tell, and that are not listed again.
     """
 
@@ -92,7 +92,7 @@ class Answer:
     conclusion: Conclusion | None = None
     steps: Sequence[NextStep] = ()
     verbose: bool = False
-    picture: Lanes | None = None
+    picture: Lanes | Plot | None = None
     tabulated: Collection[str] = ()
 
     @property

@@ -102,7 +102,7 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
 
 
 def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answer:
-    """Return the table and the plot, followed by a folded section for each row."""
+    """Return the plot and the table, followed by a folded section for each row."""
     names = {summary: comparison.name(summary) for summary in sweep._summaries}
     worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
     rows = []
@@ -122,8 +122,9 @@ def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answ
         if described:
             blocks.insert(0, Section("The scenarios", [Table([Column(), Column()], list(described.items()))]))
     blocks.append(Section("Watch or replay a run of each configuration", rows))
-    figures = [*answer.figures, Plot("The three results", svg or _render_svg(plots.comparison(sweep)))]
-    return replace(answer, subject=subject, figures=figures, blocks=blocks)
+    # The plot has the whole headline, with the conditions.
+    plot = Plot(answer.title, svg or _render_svg(plots.comparison(sweep)))
+    return replace(answer, title=comparison._cases.title, picture=plot, subject=subject, blocks=blocks)
 
 
 def _describe_row(sweep: Sweep, summary: Summary, shows_run: bool) -> Iterator[Block]:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence, Sized
+from collections.abc import Iterator, Sequence
 from operator import itemgetter
 
 from analysis.findings import ANOMALY_CODES
@@ -38,43 +38,30 @@ def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> 
     Split brain without fencing is unsafe, so no configuration that has it is among these. If
     `others_failed`, the verdict has just referred to these as "the other runs".
     """
-    # Each run is identified by the index of its configuration and its seed.
-    with_split_brain: set[tuple[int, int]] = set()
-    with_rejections: set[tuple[int, int]] = set()
-    for index, runs in enumerate(passed):
-        with_split_brain.update((index, seed) for seed in runs.above_zero("split_brain_time"))
-        if count_runs_with_rejections(runs):
-            with_rejections.update((index, seed) for seed in runs.above_zero("rejected_writes"))
+    with_split_brain = sum(runs.runs_with("split_brain_time") for runs in passed)
+    with_rejections = sum(count_runs_with_rejections(runs) or 0 for runs in passed)
     is_one_run = sum(each.runs for each in passed) == 1
 
-    def count(runs: Sized) -> str:
-        return f"{len(runs):,} of them" if others_failed else format_count(len(runs), "run")
+    def count(runs: int) -> str:
+        return f"{runs:,} of them" if others_failed else format_count(runs, "run")
 
     if with_split_brain:
+        outcome = "The run passes" if is_one_run else "The runs pass"
+        if others_failed:
+            outcome = "They pass"
         where = "" if is_one_run else f" in {count(with_split_brain)}"
-        outcome = "The run passes" if len(with_split_brain) == 1 else "These runs pass"
-        yield f"Two nodes acted as leader at the same time (split brain){where}."
-        yield f"{outcome} because the store checks fencing tokens."
+        yield (
+            f"{outcome} because the store checks fencing tokens, "
+            f"although two nodes acted as leader at the same time (split brain){where}."
+        )
 
     if with_rejections and is_one_run:
         writes = sum(passed[0]._read_values("rejected_writes").values())
         yield f"Fencing rejected {format_count(writes, 'write')}."
-    elif with_split_brain:
-        yield _describe_rejections(with_rejections & with_split_brain, with_rejections - with_split_brain)
     elif with_rejections:
         yield f"Fencing rejected a write in {count(with_rejections)}."
-
-
-def _describe_rejections(in_split_brain: Sized, in_other_runs: Sized) -> str:
-    """Return in how many runs fencing rejected a write. Split brain is neither needed nor enough for that."""
-    places = []
-    if in_split_brain:
-        places.append(f"in {format_count(len(in_split_brain), 'run')} with split brain")
-    if in_other_runs:
-        places.append(f"in {format_count(len(in_other_runs), 'run')} without split brain")
-    if not places:
-        return "The store did not have to reject any write."
-    return f"Fencing rejected a write {', and '.join(places)}."
+    elif with_split_brain:
+        yield "The store did not have to reject any write."
 
 
 def list_allowed_problems(findings: Sequence[Finding]) -> list[Reason]:

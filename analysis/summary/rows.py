@@ -52,6 +52,7 @@ def rows_of(
         "store": _describe_store(start),
         "needs": start.needs,
         "random_timeout": start.random_timeout,
+        "changed_tick": start.changed_tick,
         "time_of_day": None if start.time_of_day_ns is None else start.time_of_day_ns / 1e9,
         "client_deadline": start.client_timeout_ns / 1e9,
         "simulated_time": facts.duration_ns / 1e9,

@@ -1,10 +1,10 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: paused-leader
-title: The leader pauses for 12 s
+title: The leader pauses for 12 s, often in the middle of a write
 description: >-
   The same as crashed-leader, except that the leader only pauses, as in a long garbage collection, and resumes
-  after 12 s.
+  after 12 s. It then sends the write that it had begun, so the lease needs fencing even without split brain.
 warm_up: auto
 duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}

@@ -1,10 +1,11 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: server-down
-title: Raft's leader, the lease's only database or 1 of 3 ZooKeeper servers is down for 12 s
+title: Raft's leader, the lease's database or the leading ZooKeeper server is down for 12 s
 description: >-
   The server that decides who leads crashes, and restarts after 12 s. For Raft that is the leader itself.
-  For the lease it is the only database, and for ZooKeeper it is the leader of the three servers.
+  For the lease it is the only database, and for ZooKeeper it is the leader of the three servers. Losing
+  one of the other two would disturb only the clients that are connected to it.
 warm_up: auto
 duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}

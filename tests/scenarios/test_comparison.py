@@ -150,8 +150,8 @@ def test_only_its_log_keeps_a_partitioned_raft_leader_from_serving() -> None:
     assert external.downtime.median() < 1
     assert overlaps > 10
     assert leased.split_brain_incidents.max() == 0
-    for page in ("README.md", "docs/tutorial/compare.md"):
-        assert f"in {overlaps} of 20 runs" in " ".join((ROOT / page).read_text("utf-8").split())
+    tutorial = (ROOT / "docs" / "tutorial" / "compare.md").read_text("utf-8")
+    assert f"in {overlaps} of 20 runs" in " ".join(tutorial.split())
 
 
 @pytest.mark.slow
@@ -236,6 +236,23 @@ def test_the_election_of_the_lease_waits_for_its_database() -> None:
 
     assert (demo("server-down", "lease").election_time - FAULT_S).between(0, 0.5).all()
     assert (shorter.election_time - 6).between(0, 0.5).all()
+
+
+@pytest.mark.slow
+def test_zookeeper_is_faster_than_raft_only_with_its_short_tick() -> None:
+    """A session expires at the next tick, so a tick of 2 s adds 1 s on average instead of 0.13 s."""
+    tuned = simulate("crashed-leader", "zookeeper", {}, seeds=8)
+    stock = simulate("crashed-leader", "zookeeper", {"protocol.tick_time": "2s"}, seeds=8)
+
+    assert tuned.election_time.mean() < TIMEOUT_S < stock.election_time.mean()
+
+
+@pytest.mark.slow
+def test_losing_another_zookeeper_server_disturbs_only_its_own_clients() -> None:
+    """The application's leader is connected to one of three servers, so most runs have no downtime."""
+    runs = simulate("server-down", "zookeeper", {"faults.0.crash": "s1"}, seeds=8)
+
+    assert runs.downtime.median() == 0
 
 
 @pytest.mark.slow

@@ -19,6 +19,15 @@ def test_the_animation_is_current() -> None:
     assert (FOLDER / "fencing.svg").read_text("utf-8") == fencing.draw()
 
 
+def test_no_picture_takes_a_colour_from_a_css_variable() -> None:
+    """Only browsers know these, and other viewers would draw the whole picture in black."""
+    variables = set()
+    for path in FOLDER.rglob("*.svg"):
+        variables.update(re.findall(r"var\(--([\w-]+)", path.read_text("utf-8")))
+
+    assert variables == {"at", "now"}  # the times of the animation
+
+
 def read_recipe(file: str) -> list[str]:
     """Return the arguments of the first command in a file that runs the shipped comparison."""
     text = (ROOT / file).read_text("utf-8").replace("\\\n", "")
@@ -46,6 +55,7 @@ def test_the_demo_fits_80_columns_and_its_page_has_a_run_of_each_cell(
 
     assert sum(line.startswith("  raft ") for line in lines) == 6  # or it would have needed a second table
     assert max(map(len, lines)) <= 80
+    assert re.search(r"<h1>raft, lease and zookeeper in 6 scenarios</h1>\s*<figure><img", page)
     assert len(set(replays)) == page.count("<leader-lanes><script") == 6 * 3
     assert status(shlex.split(replays[-1])) == 0
 

@@ -9,12 +9,14 @@ from typing import Any
 import numpy as np
 import pytest
 from matplotlib.axes import Axes
+from matplotlib.colors import to_hex
 
 import leadersim
 from analysis import plots
 from analysis.compare.cases import NOT_RUN, Cases
 from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
+from analysis.plots.style import ANOMALY
 from analysis.render import Finding
 from analysis.summary.figures import format_mean
 from analysis.summary.summary import Summary
@@ -153,7 +155,8 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     comparison = Comparison([split, slow])
 
     assert (split.status, comparison.status) == ("pass", status)
-    assert f"(split brain) in {count}. These runs pass because the store" in comparison._conclusion().text
+    assert "pass because the store checks fencing tokens, although two" in comparison._conclusion().text
+    assert f"(split brain) in {count}." in comparison._conclusion().text
     assert "The store did not have to reject any write." in comparison._conclusion().text
     assert "Nothing unsafe" not in comparison._conclusion().text
 
@@ -164,6 +167,13 @@ def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:
     bars = [(bar.get_width(), bool(bar.get_hatch())) for (bar,) in availability.containers]
 
     assert bars == [(pytest.approx(2 / 3), False), (pytest.approx(1 / 3), True)]
+
+
+def test_the_bar_for_split_brain_is_red_whatever_the_protocol() -> None:
+    split_brain = plots.comparison(Sweep([at("A", 10, rival(7))])).figure.axes[1]
+    ((bar,),) = split_brain.containers
+
+    assert to_hex(bar.get_facecolor()) == ANOMALY
 
 
 def test_a_refused_combination_is_a_gap_in_the_table_and_in_the_plot() -> None:

@@ -129,6 +129,27 @@ def test_a_random_timeout_is_named_when_the_timeout_is_varied() -> None:
     assert "picks a random timeout from a range, such as 1s to 2s." in " ".join(str(varied).split())
 
 
+@pytest.mark.parametrize(("settings", "is_named"), [({"timeout": "3s"}, True), ({}, False)])
+def test_a_comparison_says_that_the_timeout_has_changed_the_tick(
+    settings: dict[str, str], is_named: bool
+) -> None:
+    scenario = {"duration": "1s", "protocol": {"name": "lease", **settings}}
+    screen = " ".join(str(compare(scenario, ["lease", "zookeeper"], seeds=1, jobs=1)).split())
+
+    assert ("has a tick of 200ms instead of the default 2s." in screen) == is_named
+    assert ("the tick" in screen) == is_named
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(("rival", "is_close"), [("zookeeper", True), ("raft", False)])
+def test_a_comparison_warns_if_its_election_times_may_differ_by_chance(rival: str, is_close: bool) -> None:
+    """The lease and ZooKeeper both need 2.7 to 4.3 s, and Raft here needs more than 5.5 s."""
+    slow_raft = {"name": "raft", "election_timeout": ["6s", "7s"]}
+    protocols = ["lease", rival if is_close else slow_raft]
+
+    assert ("by chance" in str(compare("crashed-leader", protocols, seeds=6, jobs=1))) == is_close
+
+
 def test_rejected_writes_are_counted_apart_from_split_brain() -> None:
     """On resuming, only the ZooKeeper leader believes that it leads, but both finish their write."""
     workload = {"name": "external-store", "rate": "1/s", "work": "990ms", "fenced": True}
@@ -136,7 +157,8 @@ def test_rejected_writes_are_counted_apart_from_split_brain() -> None:
     scenario = WARM | {"workload": workload, "faults": [pause]}
     screen = " ".join(str(compare(scenario, ["lease", "zookeeper"], seeds=1, jobs=1)).split())
 
-    assert "rejected a write in 1 run with split brain, and in 1 run without split brain." in screen
+    assert "PASSED The runs pass because the store checks fencing tokens" in screen
+    assert "(split brain) in 1 run. Fencing rejected a write in 2 runs." in screen
 
 
 def test_a_warm_up_is_suggested_only_to_a_scenario_without_one() -> None:
