@@ -14,19 +14,15 @@ demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper in six scenar
 	@echo "Open out/comparison.html to see the plots and to watch a run of each row."
 	@echo "To inject faults yourself, in the browser: $(BIN)/leadersim play"
 
-# These need the development tools, or test what lies beyond the simulator and its commands.
-FURTHER_TESTS := $(addprefix tests/,\
-  addons/hosted analysis/whole_runs e2e golden/test_documents.py mutants property repository scenarios tools validation)
 RUN_TESTS := $(PYTEST) --numprocesses $(WORKERS) --dist worksteal
-FAST := -m "not slow and not soak and not browser"
 
+# The programs that tests start must import the checkout too, and not the installed copy.
 test: .venv/.installed-test ## test the simulator, the protocols, the analysis and the commands (four minutes on two cores)
-	$(RUN_TESTS) $(FAST) $(addprefix --ignore=,$(FURTHER_TESTS))
+	PYTHONPATH="$(CURDIR)" $(RUN_TESTS)
 
 slow: .venv/.installed-dev ## run the other tests, except those of pages and the soak (30 minutes on two cores)
-	@[ "$$(uname)" != Linux ] || command -v strace >/dev/null || { apt-get update -qq && apt-get install --yes -qq strace; } \
+	@[ "$$(uname)" != Linux ] || command -v strace >/dev/null \
 	  || { echo "The tests in a hostile checkout need strace: apt install strace" >&2; exit 1; }
-	$(RUN_TESTS) $(FAST) $(FURTHER_TESTS)
 	$(RUN_TESTS) -m "slow and not soak and not browser"
 
 lint: .venv/.installed-dev ## check format, lint, types and imports; changes nothing
@@ -42,8 +38,7 @@ fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the 
 	$(BIN)/python -m tools.stubs
 	$(BIN)/python -m tools.documents
 
-notebook: .venv/.installed-dev ## open the notebooks in JupyterLab
-	$(PIP) --editable '.[notebook]'
+notebook: .venv/.installed-user .venv/.installed-notebook ## open the notebooks in JupyterLab
 	$(BIN)/jupyter lab --notebook-dir notebooks
 
 bench: .venv/.installed-dev ## measure the speed, as ratios and counts (20 minutes)
@@ -69,23 +64,28 @@ clean: ## remove all that make made
 
 # Users get a copy in the layout of the wheel, renewed when a source changes: an editable installation would
 # clash with their own modules called sim, analysis or protocols. Developers keep their editable one.
-PACKAGES := $(wildcard leadersim sim protocols analysis scenarios hatch_build.py)
-SOURCES := $(if $(PACKAGES),$(shell find $(PACKAGES) -name __pycache__ -prune -o -print))
+INSTALL = $(PIP) $(if $(wildcard .venv/.installed-dev),--editable)
+# The sources are not listed as prerequisites, because make cannot handle a space in the name of a file.
+SOURCES := leadersim sim protocols analysis scenarios hatch_build.py
+CHANGED := $(shell [ -e .venv/.installed-dev ] \
+  || find $(SOURCES) -name __pycache__ -prune -o -newer .venv/.installed-user -print 2>/dev/null | head -n 1)
 
-.venv/.installed-user: .venv/.created pyproject.toml constraints.txt $(SOURCES)
-	@if [ -e .venv/.installed-test ]; then $(MAKE) --silent .venv/.installed-test; else \
-	  echo "Installing leadersim into .venv; the first time takes a minute."; $(PIP) .; fi
+.PHONY: changed-source
+
+.venv/.installed-user: .venv/.created pyproject.toml constraints.txt $(if $(CHANGED),changed-source)
+	@echo "Installing leadersim into .venv; the first time takes a minute."
+	@$(INSTALL) '.[check]'
 	@touch $@
 
-.venv/.installed-test: .venv/.created pyproject.toml constraints.txt
-	@echo "Installing leadersim and pytest into .venv."
-	@$(PIP) --editable '.[test]'
-	@touch $@
+.venv/.installed-test .venv/.installed-notebook: .venv/.installed-%: .venv/.created pyproject.toml constraints.txt
+	@echo "Installing leadersim[$*] into .venv."
+	@$(INSTALL) '.[check,$*]'
+	@touch $@ .venv/.installed-user
 
 .venv/.installed-dev: .venv/.created pyproject.toml constraints.txt
 	@echo "Installing leadersim and its development tools into .venv; the first time takes minutes."
 	@$(PIP) --editable '.[dev]'
-	@touch $@ .venv/.installed-test
+	@touch $@ .venv/.installed-test .venv/.installed-user
 
 .venv/.created:
 	@command -v $(PYTHON) >/dev/null \

@@ -7,9 +7,9 @@ bundles: ## build the pages of `leadersim play` and of reports from page/src; ne
 	@command -v npm >/dev/null || { echo "make -C page bundles needs Node 20 or newer: apt install nodejs npm" >&2; exit 1; }
 	npm ci --no-audit --no-fund && npm run build
 
-browser: installed ## run the tests of pages; installs what they need: playwright, JupyterLab and Debian's chromium
+browser: installed ## run the tests of pages; needs chromium, and installs playwright and JupyterLab
 	cd .. && $(PIP) --editable '.[browser,notebook]'
-	@command -v chromium || command -v google-chrome || { apt-get update -qq && apt-get install --yes -qq --no-install-recommends chromium; } \
+	@command -v chromium || command -v google-chrome \
 	  || { echo "The tests of pages need chromium: apt install chromium" >&2; exit 1; }
 	cd .. && $(PYTEST) --numprocesses $(WORKERS) --dist worksteal -m browser tests/e2e
 

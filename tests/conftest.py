@@ -1,4 +1,8 @@
-"""What all tests share: hypothesis profiles, and golden transcripts with the flag that rewrites them."""
+"""What all tests share: their selection, hypothesis profiles, and golden transcripts.
+
+Plain `pytest` runs the fast tests, which need only the extra `test`. If you name a file or a folder, its slow
+tests run too. The soak and the browser tests run only if you select them with `-m`.
+"""
 
 from __future__ import annotations
 
@@ -16,6 +20,15 @@ from leadersim._run.current_test import current_test
 
 ROOT = Path(__file__).parents[1]
 collect_ignore = ["data"]  # inputs of tests, whose scenarios the plugin would run once more
+SLOW_PATHS = [
+    ROOT / "tests" / name
+    for name in (
+        "addons/hosted", "analysis/whole_runs", "e2e", "golden/test_documents.py", "mutants", "property",
+        "repository", "scenarios", "tools", "validation",
+    )
+]  # fmt: skip
+"""These need the development tools, or test what lies beyond the simulator. All their tests count as slow."""
+FAST = "not slow and not soak and not browser"
 
 # Hundreds of programs are started: each would compile all modules anew.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
@@ -46,6 +59,27 @@ def pytest_addoption(parser: pytest.Parser) -> None:
     parser.addoption("--rewrite", action="store_true", help="write golden transcripts instead of comparing")
 
 
+def pytest_configure(config: pytest.Config) -> None:
+    """Select the tests, unless `-m` has done so."""
+    if config.option.markexpr:
+        return
+    has_named_tests = config.args_source is pytest.Config.ArgsSource.ARGS
+    config.option.markexpr = "not soak and not browser" if has_named_tests else FAST
+
+
+def pytest_ignore_collect(collection_path: Path, config: pytest.Config) -> bool | None:
+    """Do not even import `SLOW_PATHS` for the fast tests, since their libraries may not be installed."""
+    if config.option.markexpr == FAST and collection_path in SLOW_PATHS:
+        return True
+    return None
+
+
+def pytest_itemcollected(item: pytest.Item) -> None:
+    """Mark the tests in `SLOW_PATHS` as slow."""
+    if any(item.path.is_relative_to(path) for path in SLOW_PATHS):
+        item.add_marker(pytest.mark.slow)
+
+
 def pytest_collection_finish() -> None:
     """Exempt the imported modules and the collected tests from the garbage collections that follow runs."""
     gc.collect()
@@ -54,9 +88,10 @@ def pytest_collection_finish() -> None:
 
 @pytest.hookimpl(trylast=True)
 def pytest_runtest_call() -> None:
-    """Keep warnings about the timing of faults out of the summary, since these tests fix it on purpose."""
+    """Keep leadersim's warnings and notes out of the summary, since these tests provoke them on purpose."""
     if test := current_test.get():
         test.warnings.clear()
+        test.excuses.clear()
 
 
 class Golden:

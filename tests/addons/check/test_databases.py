@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import json
 import re
+import sys
 from pathlib import Path
 from typing import Any
 
@@ -137,6 +138,7 @@ def test_a_quorum_that_cannot_be_reached_has_no_failover(sentinel: Run) -> None:
     assert (code, "cannot reach a quorum of 2" in text) == (1, True)
 
 
+@pytest.mark.skipif(sys.platform != "linux", reason="elsewhere, installing Patroni would not help")
 def test_without_patroni_one_line_says_how_to_install_it(
     run_check: Run, monkeypatch: pytest.MonkeyPatch
 ) -> None:
@@ -176,6 +178,7 @@ def test_with_a_short_cycle_the_standbys_stream_before_the_fault() -> None:
     assert outcome.lost_writes.value == pytest.approx(10, abs=2)
 
 
+@pytest.mark.slow
 @pytest.mark.skipif(not patroni.is_installed(), reason="the extra `patroni` is not installed")
 @pytest.mark.parametrize(
     ("store", "required", "code", "oks"),

@@ -123,6 +123,7 @@ def test_the_command_guards_its_output(tmp_path: Path) -> None:
         assert not [line for line in lines if line.lstrip().startswith("::") or "\x1b" in line]
 
 
+@pytest.mark.skipif(not Path("/dev/full").exists(), reason="only some systems have /dev/full")
 def test_a_full_disk_is_no_bug_of_ours(tmp_path: Path) -> None:
     """`leadersim run x > file` where the disk is full."""
     command = [sys.executable, "-m", "leadersim", "show", "metrics"]

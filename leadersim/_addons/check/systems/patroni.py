@@ -155,15 +155,16 @@ class Patroni(DatabaseSystem):
     def unavailable(self) -> str:
         """Return how to get Patroni, or why this platform cannot run it."""
         from leadersim._addons.hosted import patroni
-        from leadersim._addons.hosted.fork_server import check_platform
+        from leadersim._addons.hosted.fork_server import check_platform, is_linux
 
+        # This comes first, because the extra `patroni` also installs the greenlet that hosting needs.
+        if is_linux() and not patroni.is_installed():
+            return f"this check runs Patroni, which is not installed: {install_command('patroni')}"
         try:
             check_platform()
         except UserError as error:
             return str(error)
-        if patroni.is_installed():
-            return ""
-        return f"this check runs Patroni, which is not installed: {install_command('patroni')}"
+        return ""
 
     def environment(self) -> dict[str, Any]:
         """Accept a substitute for the DCS, because `inconclusive_reason` knows which figures depend on it."""
