@@ -7,17 +7,10 @@ from pathlib import Path
 import pytest
 
 from leadersim._addons.check.systems import coordination
-from leadersim._addons.check.systems.patroni import Patroni
 from leadersim._cli import status
 from tests.addons.check.support import Run, timed_deployment
 from tests.support.paths import ROOT
 from tests.support.quick_explain import hasty  # noqa: F401
-
-
-@pytest.fixture
-def assume_patroni(monkeypatch: pytest.MonkeyPatch) -> None:
-    """Let `check` believe that it could run Patroni, for tests that only read Patroni's files."""
-    monkeypatch.setattr(Patroni, "unavailable", lambda self: "")
 
 
 @pytest.fixture

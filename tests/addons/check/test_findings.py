@@ -108,7 +108,7 @@ def outcome(run_check: Run, line: str) -> tuple[int, list[str]]:
     ],
     ids=lambda value: "+".join(value) if isinstance(value, list) else "",
 )
-@pytest.mark.usefixtures("assume_patroni")
+@pytest.mark.slow  # `check` needs Patroni for its files
 def test_each_rule(run_check: Run, text: str, options: str, code: int, findings: list[str]) -> None:
     Path("file").write_text(text)
 
@@ -130,7 +130,7 @@ def test_each_rule(run_check: Run, text: str, options: str, code: int, findings:
         ("vault-two-replicas.yaml", 2, ["unreadable-file"]),
     ],
 )
-@pytest.mark.usefixtures("assume_patroni")
+@pytest.mark.slow  # `check` needs Patroni for its files
 def test_each_case(
     run_check: Run, monkeypatch: pytest.MonkeyPatch, line: str, code: int, findings: list[str]
 ) -> None:
@@ -216,7 +216,7 @@ def test_the_fix_of_unsafe_timers_removes_the_finding(run_check: Run) -> None:
         ),
     ],
 )
-@pytest.mark.usefixtures("assume_patroni")
+@pytest.mark.slow  # `check` needs Patroni for its files
 def test_no_requirement_is_decided_by_an_assumed_setting(
     run_check: Run, text: str, sizes: list[str], requirement: str, option: str
 ) -> None:

@@ -86,7 +86,7 @@ MEMBERS: dict[str, tuple[Files, str, int, list[str]]] = {
 
 
 @pytest.mark.parametrize("case", MEMBERS)
-@pytest.mark.usefixtures("assume_patroni")
+@pytest.mark.slow  # `check` needs Patroni for its files
 def test_members_and_their_findings(case: str) -> None:
     files, settings, members, findings = MEMBERS[case]
     result = check(files, *settings.split())
@@ -210,7 +210,7 @@ def test_members_with_the_same_identity_fail(case: str) -> None:
 
 @pytest.mark.parametrize("case", IDENTITIES)
 @pytest.mark.parametrize("values", [("x", "y", "z"), ("${NODE}",) * 3])
-@pytest.mark.usefixtures("assume_patroni")
+@pytest.mark.slow  # `check` needs Patroni for its files
 def test_different_identities_and_placeholders_pass(case: str, values: tuple[str, ...]) -> None:
     assert check_identities(case, HOSTS, values).status == "pass"
 

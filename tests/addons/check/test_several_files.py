@@ -154,7 +154,7 @@ def test_a_number_that_patroni_reads_is_not_replaced_with_the_default(number: st
 
 
 @pytest.mark.parametrize("head", ["# A comment\n---\n", "%YAML 1.1\n---\n"])
-@pytest.mark.usefixtures("assume_patroni")
+@pytest.mark.slow  # `check` needs Patroni for its files
 def test_the_head_of_a_yaml_file_is_no_document(head: str) -> None:
     assert check({"p.yml": head + PATRONI + BOOTSTRAP}, "members=3", "servers=3").status == "pass"
 
