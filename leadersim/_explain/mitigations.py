@@ -2,6 +2,7 @@
 
 `explain` tests whether a candidate helps. The candidates come from the `kind` of each protocol parameter.
 Each passes the protocol's validation, breaks none of its rules, and does not narrow its fault model.
+Each starts from the values that the product really uses, and has none that it would clamp or round.
 """
 
 from __future__ import annotations
@@ -31,6 +32,8 @@ from protocols.api import (
     fields_of_kind,
     read_timeout_ns,
     timeout_fields,
+    with_effective_values,
+    would_adjust,
 )
 from protocols.common.validation import round_up
 from sim.cluster.topology import Topology
@@ -182,7 +185,7 @@ def choose_stretch(mitigation: Mitigation, scenario: Scenario, needed: Collectio
         return 1
     old = scenario.protocol.parameters
     new = load(scenario, mitigation.settings).protocol.parameters
-    growth = _measure_growth(old, new)
+    growth = _measure_growth(with_effective_values(old), with_effective_values(new))
     if growth > 1:
         return 2 * growth
     # More frequent renewals, or a higher bound on pauses, also let a leader survive a slightly longer fault.
@@ -203,10 +206,6 @@ def _measure_growth(old: Any, new: Any) -> int:
             after = max(after)
         if before:
             growth = max(growth, ceil(after / before))
-    if isinstance(old, _HasLeaseCap):  # the lease that is granted may grow although the requested one doesn't
-        _, old_cap_ns = old.lease_cap
-        _, new_cap_ns = new.lease_cap
-        growth = max(growth, ceil(new_cap_ns / old_cap_ns))
     return growth
 
 
@@ -317,7 +316,7 @@ def _delaying(settings: tuple[str, ...], is_likely: bool) -> Mitigation:
 
 def _changes(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield the changes of single parameters that have an effect and are allowed."""
-    parameters = scenario.protocol.parameters
+    parameters = with_effective_values(scenario.protocol.parameters)
     for field, new, cost in _candidates(parameters):
         if new != getattr(parameters, field.name) and _is_allowed(scenario, {field.name: new}):
             kind = field.metadata["kind"]
@@ -350,7 +349,7 @@ def _list_effective(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
 
 def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mitigation]:
     """Yield longer values for each timeout, and then for all together, since one may limit another."""
-    parameters = scenario.protocol.parameters
+    parameters = with_effective_values(scenario.protocol.parameters)
     faults = _list_needed_faults(scenario, needed)
     fault_ns = max((_measure_fault_ns(fault, scenario) for fault in faults), default=0)
     # A cause without a length, such as clock drift, gives no hint at the right value.
@@ -385,12 +384,23 @@ def _group_timeouts(parameters: Any) -> list[list[Field[Any]]]:
 
 def _find_allowed_multiples(scenario: Scenario, timeouts: Sequence[Field[Any]]) -> dict[int, dict[str, Any]]:
     """Return the factors by which these timeouts may be lengthened, each with the resulting values."""
+    parameters = with_effective_values(scenario.protocol.parameters)
     allowed = {}
     for factor in _LONGER + _FAR_LONGER:
-        values = {field.name: _scaled(scenario.protocol.parameters, field, factor) for field in timeouts}
+        values = {field.name: _scaled(parameters, field, factor) for field in timeouts}
+        values |= _raise_lease_cap(parameters, values)
         if _is_allowed(scenario, values):
             allowed[factor] = values
     return allowed
+
+
+def _raise_lease_cap(parameters: Any, values: Mapping[str, Any]) -> dict[str, int]:
+    """Return the servers' setting that must rise so that they grant the lease in `values`, if one must."""
+    if not isinstance(parameters, _HasLeaseCap):
+        return {}
+    cap, cap_ns = parameters.lease_cap
+    lease_ns = values.get(fields_of_kind(parameters, "lease")[0].name, 0)
+    return {cap: lease_ns} if lease_ns > cap_ns else {}
 
 
 def _measure_fault_ns(fault: Fault, scenario: Scenario) -> int:
@@ -420,15 +430,14 @@ def _choose_outlasting(factors: Iterable[int], timeout_ns: int, fault_ns: int) -
 
 
 def _lengthen(parameters: Any, values: Mapping[str, Any], is_likely: bool) -> Mitigation:
-    """Return a change to longer timeouts. It also raises the servers' cap on a lease, if that is too low."""
+    """Return a change to longer timeouts. If it raises the servers' cap on a lease, it says why."""
     settings = as_settings(parameters, values)
     if not isinstance(parameters, _HasLeaseCap):
         return _delaying(settings, is_likely)
     cap, cap_ns = parameters.lease_cap
-    lease = fields_of_kind(parameters, "lease")[0].name
-    if values.get(lease, 0) <= cap_ns:
+    if cap not in values:
         return _delaying(settings, is_likely)
-    settings += as_settings(parameters, {cap: values[lease]})
+    lease = fields_of_kind(parameters, "lease")[0].name
     remark = (
         f"The servers cap {lease} at {format_duration(cap_ns)}, so a longer value only takes effect if you "
         f"also raise {cap} on the servers."
@@ -453,7 +462,7 @@ def _shorter_timeouts(scenario: Scenario) -> Iterator[Mitigation]:
 
 def _shorten(scenario: Scenario, timers: Sequence[Field[Any]], factors: Sequence[float]) -> dict[str, Any]:
     """Scale each timer in turn by the first factor that is allowed, and return the values that changed."""
-    parameters = scenario.protocol.parameters
+    parameters = with_effective_values(scenario.protocol.parameters)
     values: dict[str, Any] = {}
     for field in timers:
         for factor in factors:
@@ -466,7 +475,7 @@ def _shorten(scenario: Scenario, timers: Sequence[Field[Any]], factors: Sequence
 
 def _shorter_common_timeout(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield shorter values of `timeout`, which also shortens what limits the timers, such as a tick."""
-    present_ns = read_timeout_ns(scenario.protocol.parameters)
+    present_ns = read_timeout_ns(with_effective_values(scenario.protocol.parameters))
     if not present_ns or "timeout" not in scenario.written["protocol"]:
         return
     for divisor in (2, 4, 8):
@@ -475,7 +484,9 @@ def _shorter_common_timeout(scenario: Scenario) -> Iterator[Mitigation]:
             shorter = load(scenario, settings)
         except ScenarioError:  # the protocol has a minimum
             return
-        if not list_broken_rules(shorter):
+        parameters = shorter.protocol.parameters
+        is_adjusted = read_timeout_ns(with_effective_values(parameters)) != read_timeout_ns(parameters)
+        if not is_adjusted and not list_broken_rules(shorter):
             yield Mitigation(settings, _GIVES_UP_SOONER, hastens_failover=True)
 
 
@@ -631,12 +642,14 @@ def _count_broken_rules(spec: ProtocolSpec, parameters: Any) -> int:
 
 
 def _is_allowed(scenario: Scenario, values: Mapping[str, Any]) -> bool:
-    """Return whether new values are valid, have no part in a broken rule, and keep the fault model."""
+    """Return whether new values are valid, are used as given, break no rule, and keep the fault model."""
     spec = scenario.protocol.spec
     old = scenario.protocol.parameters
     for field in fields(old):
         if field.name in values and _is_too_low(field, values[field.name]):
             return False
+    if would_adjust(old, values):
+        return False
     new = replace(old, **values)
     if _count_broken_rules(spec, new) > len(scenario.protocol.broken_rules):
         return False

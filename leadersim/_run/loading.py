@@ -28,6 +28,7 @@ from protocols.api import (
     find_main_timer,
     read_timeout_ns,
     timer_fields,
+    with_effective_values,
 )
 from sim.cluster.shared_timing import find_shared_timing
 from sim.errors import Problem, ScenarioError, UserError
@@ -201,7 +202,7 @@ def list_broken_rules(scenario: model.Scenario) -> list[BrokenRule]:
 
 def find_sufficient_timeout(scenario: model.Scenario) -> str:
     """Return the least of a few multiples of the scenario's `timeout` that breaks no rule, or else ""."""
-    timeout_ns = read_timeout_ns(scenario.protocol.parameters)
+    timeout_ns = read_timeout_ns(with_effective_values(scenario.protocol.parameters))
     if not timeout_ns or "timeout" not in scenario.written["protocol"]:
         return ""
     for factor in (2, 4, 8, 16):
@@ -231,7 +232,7 @@ def _keep_derived_timers(fix: dict[str, Any], scenario: model.Scenario) -> dict[
 
 def _find_excessive_latency(scenario: model.Scenario) -> Iterator[Finding]:
     """Yield a finding if a round trip outlasts the protocol's timeout, as when `5m` is a slip for `5ms`."""
-    timeout_ns = read_timeout_ns(scenario.protocol.parameters)
+    timeout_ns = read_timeout_ns(with_effective_values(scenario.protocol.parameters))
     environment = topology_of(scenario).environment
     round_trip_ns = max(environment.round_trip_ns, environment.contender_round_trip_ns)
     if timeout_ns and round_trip_ns > timeout_ns:

@@ -59,6 +59,8 @@ from protocols.api.parameters import (
     parameter,
     public_fields,
     timeout_fields,
+    with_effective_values,
+    would_adjust,
 )
 from protocols.api.spec import (
     Assumptions,
@@ -151,4 +153,6 @@ __all__ = [
     "scale_timers",
     "timeout_fields",
     "timer_fields",
+    "with_effective_values",
+    "would_adjust",
 ]

@@ -3,9 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Callable, Mapping, Sequence
-from dataclasses import Field, dataclass, field, fields
+from dataclasses import Field, dataclass, field, fields, replace
 from functools import partial
-from typing import Any, Literal, get_args
+from typing import Any, Literal, TypeVar, get_args
 
 Unit = Literal["duration", "duration_range", "count", "flag", "ratio", "text", "rate", "bytes", "file"]
 ParameterKind = Literal[
@@ -13,6 +13,7 @@ ParameterKind = Literal[
     "timeout", "safeguard", "pause_bound", "hold_time",
 ]  # fmt: skip
 """The role of a parameter in its protocol, the most important first. `parameter` describes each kind."""
+Parameters = TypeVar("Parameters")
 
 
 def parameter(
@@ -177,6 +178,25 @@ def effective_fields(parameters: Any) -> list[Field[Any]]:
     return [
         declared for declared in fields(parameters) if has_effect(declared.metadata["requires"], value_of)
     ]
+
+
+def with_effective_values(parameters: Parameters) -> Parameters:
+    """Return the parameters as the product uses them, after it has clamped or rounded some.
+
+    A parameters dataclass declares such values, by name, in its property `effective_values`. All advice
+    starts from them. For example, ZooKeeper raises a session timeout of 300 ms to 4 s, so twice that timeout
+    is 8 s. A timeout of 600 ms would change nothing.
+    """
+    effective = getattr(parameters, "effective_values", None)
+    if not effective:
+        return parameters
+    return replace(parameters, **effective)  # type: ignore[type-var]
+
+
+def would_adjust(parameters: object, values: Mapping[str, object]) -> bool:
+    """Return whether the product would clamp or round any of these new values. No command advises those."""
+    effective = with_effective_values(replace(parameters, **values))  # type: ignore[type-var]
+    return any(getattr(effective, name) != value for name, value in values.items())
 
 
 def fields_of_kind(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:

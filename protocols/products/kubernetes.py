@@ -161,6 +161,11 @@ class KubernetesParameters:
     unsafe: bool = unsafe_parameter()
 
     @property
+    def effective_values(self) -> dict[str, int]:
+        """Return the duration that the Lease stores, which has whole seconds, in ns."""
+        return {"lease_duration": self.lease_duration // SECOND * SECOND}
+
+    @property
     def timeout(self) -> int:
         """Return how long one request may take, in ns."""
         derived = {

@@ -194,6 +194,11 @@ class ZooKeeperParameters(EnsembleParameters):
         return shortest, longest
 
     @property
+    def effective_values(self) -> dict[str, int]:
+        """Return the session timeout that the servers grant, in ns."""
+        return {"session_timeout": self.grant_timeout(self.session_timeout)}
+
+    @property
     def lease_cap(self) -> tuple[str, int]:
         """Return the setting that `explain` raises along with the session timeout, and its value in ns."""
         return "max_session_timeout", self.session_bounds[1]

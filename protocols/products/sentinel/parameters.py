@@ -7,6 +7,7 @@ from dataclasses import dataclass
 
 from protocols.api import MS, SECOND, BrokenRule, Environment, Invalid, parameter
 
+_IN_WHOLE_SECONDS = ("min_replicas_max_lag", "repl_timeout", "repl_diskless_sync_delay")
 TILT_PERIOD = 30 * SECOND
 PERSISTENCE = ("rdb", "none", "aof-everysec", "aof-always")
 
@@ -130,6 +131,11 @@ class SentinelParameters:
     )
 
     @property
+    def effective_values(self) -> dict[str, int]:
+        """The durations that Redis takes in whole seconds, as it uses them, in ns."""
+        return {name: getattr(self, name) // SECOND * SECOND for name in _IN_WHOLE_SECONDS}
+
+    @property
     def longest_timer(self) -> int:
         """The longest of Sentinel's fixed times, which is the TILT period."""
         return TILT_PERIOD
@@ -157,7 +163,7 @@ def check(parameters: SentinelParameters) -> Iterator[str]:
 
 def notices(parameters: SentinelParameters) -> Iterator[str]:
     """Yield what the user should know about the parameters."""
-    for name in ("min_replicas_max_lag", "repl_timeout", "repl_diskless_sync_delay"):
+    for name in _IN_WHOLE_SECONDS:
         if (value := getattr(parameters, name)) % SECOND:
             yield f"Redis takes {name} in whole seconds, so {value // SECOND}s is used"
     if parameters.min_replicas_to_write and parameters.min_replicas_max_lag < SECOND:

@@ -354,6 +354,39 @@ def test_a_timeout_that_outlasts_the_fault_is_offered(
     assert f"protocol.{longer}" in settings(mitigations(incident, needed=[0]))
 
 
+@pytest.mark.parametrize(
+    ("protocol", "name", "written", "effective"),
+    [
+        ("zookeeper", "session_timeout", "300ms", "4s"),  # at least 2 ticks of 2 s
+        ("zookeeper", "session_timeout", "60s", "40s"),  # at most 20 ticks
+        ("etcd", "ttl", "1s", "2s"),  # at least 1.5 election timeouts, in whole seconds
+        ("etcd", "keep_alive_time", "1s", "10s"),  # gRPC's minimum
+        ("etcd-cluster", "election_timeout", "1090ms", "1s"),  # whole heartbeats of 100 ms
+        ("kubernetes", "lease_duration", "15900ms", "15s"),
+        ("redis-sentinel", "min_replicas_max_lag", "2500ms", "2s"),
+    ],
+)
+def test_advice_starts_from_the_effective_value(
+    protocol: str, name: str, written: str, effective: str
+) -> None:
+    # With one server, a short session breaks no rule, whose fix would come before all other advice.
+    others = {"zookeeper": {"servers": 1}, "redis-sentinel": {"min_replicas_to_write": 1}}.get(protocol, {})
+
+    def advice(value: str) -> list[str]:
+        scenario = paused_scenario(workload=False, name=protocol, **others, **{name: value})
+        return settings(mitigations(scenario, needed=[0]))
+
+    assert advice(written) == advice(effective)
+
+
+def test_no_session_is_offered_that_the_servers_would_raise() -> None:
+    """They grant at least 4 s, which is more than half of 6 s. 70 % of it is rounded up to 5 s."""
+    found = settings(mitigations(paused_scenario(name="zookeeper", servers=1, session_timeout="6s")))
+
+    assert "protocol.session_timeout=3s" not in found
+    assert "protocol.session_timeout=5s" in found
+
+
 def test_the_servers_cap_is_raised_only_for_a_session_that_exceeds_it() -> None:
     """The cap is 20 ticks of 2 s."""
     found = settings(mitigations(paused_scenario(name="zookeeper", session_timeout="30s"), needed=[0]))

@@ -11,7 +11,7 @@ from typing import Any, ClassVar, Literal, NamedTuple, Self
 from analysis.formatting import format_count
 from leadersim._run.loading import from_dict
 from protocols import registry
-from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec
+from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec, would_adjust
 from sim.cluster.topology import Topology
 from sim.rng.distributions import Histogram
 from sim.scenario import Scenario
@@ -353,12 +353,12 @@ class System(ABC):
             yield self.recommendable(map(self.retimed, timeouts_ns))
 
     def recommendable(self, timers: Iterable[Values | None]) -> list[System]:
-        """Return the configurations with those of the timers that are valid and break no rule."""
+        """Return a configuration for each set of timers that is valid, used as given, and breaks no rule."""
         found: dict[int, System] = {}
         for values in filter(None, timers):
             parameters = replace(self.parameters, **values)
             breaks_rule = any(values.keys() & rule.parameters for rule in self.broken_rules(parameters))
-            if breaks_rule or any(self.spec.check(parameters)):
+            if breaks_rule or any(self.spec.check(parameters)) or would_adjust(self.parameters, values):
                 continue
             other = self.changed(values)
             if other.timeout_ns <= PERIODS_MAX * other.period_ns:

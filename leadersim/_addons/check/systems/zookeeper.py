@@ -14,7 +14,7 @@ from leadersim._addons.check.systems.coordination import (
     ConsensusSystem,
     LeaseSystem,
 )
-from protocols.api import MS, SECOND
+from protocols.api import MS, SECOND, with_effective_values
 from protocols.zookeeper.parameters import CURATOR
 from sim.interface import Argument
 from sim.syntax.quantities import write_duration
@@ -99,7 +99,7 @@ class ZooKeeperClients(LeaseSystem):
     @property
     def timeout_ns(self) -> int:
         """The session timeout that the servers grant."""
-        return int(self.parameters.grant_timeout(self.values["session_timeout"]))
+        return int(with_effective_values(self.parameters).session_timeout)
 
     @property
     def period_ns(self) -> int:
@@ -114,14 +114,14 @@ class ZooKeeperClients(LeaseSystem):
 
     def retimed(self, timeout_ns: int) -> Values | None:
         """Return the session timeout, a maximum that allows it, and a shorter tick if it needs one."""
-        shortest, longest = self.parameters.session_bounds
+        _, longest = self.parameters.session_bounds
         timers = {"session_timeout": timeout_ns, "max_session_timeout": max(longest, timeout_ns)}
         if self.members > 1 and timeout_ns < self.parameters.safe_session:
             ticks = self.parameters.safe_session // self.values["tick_time"]
             timers["tick_time"] = timeout_ns // ticks // _TICK_STEP_NS * _TICK_STEP_NS
             if 20 * timers["tick_time"] < timeout_ns:  # the default maximum would fall below the session
                 return None
-        return timers if timeout_ns >= shortest else None
+        return timers
 
     def assumptions(self) -> list[str]:
         """Return what the clients do."""

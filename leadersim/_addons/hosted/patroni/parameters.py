@@ -178,6 +178,11 @@ class PatroniParameters:
         return dict(zip(TIMERS, (ttl, loop_wait, retry_timeout), strict=True))
 
     @property
+    def effective_values(self) -> dict[str, int]:
+        """The `timers` in nanoseconds."""
+        return {name: seconds * SECOND for name, seconds in self.timers.items()}
+
+    @property
     def main_timer(self) -> int:
         """The time scale of a failover. `primary_start_timeout` counts only as far as a recovery takes."""
         return max(self.timers["ttl"] * SECOND, self.recovery_time // 5, self.replay_lag // 5)
