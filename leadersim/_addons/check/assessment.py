@@ -222,7 +222,7 @@ def _measure(runner: ExperimentRunner, found: Assessment, deployment: Deployment
     requirements = list(dict.fromkeys(found.pending))
     required = figures_of(found.pending)
     names, limits = _plan(system, found.detail)
-    cases = system.cases() if found.detail == "full" else []
+    cases = {"findings": [], "summary": system.summary_cases(), "full": system.cases()}[found.detail]
     wanted = dict.fromkeys(names, ()) | required
     measured = measure(runner, system, wanted, cases, limits)
     found.verdicts |= _verdicts(requirements, measured)

@@ -15,6 +15,8 @@ from leadersim._addons.check.measurements import MeasuredFigure, Measurement
 from leadersim._addons.check.systems.base import IMPACTS, LIMITS, FaultCase, FigureName, LimitKind
 from leadersim._addons.check.systems.coordination import ConsensusSystem, LeaseSystem
 from leadersim._addons.check.systems.database import WITHOUT_LAG, WRITES_PER_SECOND, DatabaseSystem
+from leadersim._addons.check.systems.kubernetes import SILENCE_NS, SILENT_CONNECTION
+from protocols.api import SECOND
 from sim.trace.wording import join_words
 
 SAME = 0.05
@@ -67,7 +69,7 @@ def _results(found: Assessment, deployment: Deployment) -> Answer:
 def _summary(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:
     """Yield paragraphs on the failover time, what the leader survives, and split brain or lost writes."""
     system = deployment.system
-    yield _failover(deployment, measured)
+    yield f"{_failover(deployment, measured)} {_silent_failover(measured)}"
     yield " ".join(_tolerance(found, deployment, measured))
     for name in system.concerns:
         if name.group == "lost_writes":
@@ -97,6 +99,21 @@ def _failover(deployment: Deployment, measured: Measurement) -> str:
     if isinstance(system, LeaseSystem) and not system.has_standby:
         return f"When the only replica is killed, it leads again after {median.text} ({tail})."
     return f"When the {leader} dies, failover takes {median.text} ({tail})."
+
+
+def _silent_failover(measured: Measurement) -> str:
+    """Return how long a failover takes if the standbys' connections go silent, or "" if that was not run."""
+    sample = measured.samples.get(SILENT_CONNECTION)
+    if sample is None:
+        return ""
+    typical, slow = measured.system.failover_figures
+    median = sample.figure("failover", typical.subject)
+    tail = sample.figure("failover", slow.subject)
+    return (
+        "If the standbys' connections to the API server go silent at the same time, as when that server ran "
+        f"on the same machine, failover takes {median.text} ({slow.subject} {tail.text}). That is because "
+        f"client-go keeps using a silent connection for {SILENCE_NS // SECOND} s."
+    )
 
 
 def _tolerance(found: Assessment, deployment: Deployment, measured: Measurement) -> Iterator[str]:

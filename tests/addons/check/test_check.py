@@ -211,6 +211,15 @@ def test_findings_are_printed_before_the_simulation_starts(
     assert "[unsafe-timers]" in run_check("b.yaml")[1]
 
 
+@pytest.mark.parametrize(("replicas", "is_reported"), [(2, True), (1, False)])
+def test_the_summary_has_a_silent_connection_only_if_there_is_a_standby(
+    run_check: Run, replicas: int, is_reported: bool
+) -> None:
+    Path("b.yaml").write_text(timed_deployment("shop", replicas=replicas))
+
+    assert ("silent" in run_check("b.yaml")[1]) == is_reported
+
+
 def test_a_gate_measures_only_its_figure(run_check: Run, simulated: list[str]) -> None:
     assert run_check("a.yaml", "--findings-only")[0] == 0
     assert simulated == []

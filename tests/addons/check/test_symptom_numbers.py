@@ -11,7 +11,9 @@ from typing import Any
 import numpy as np
 import pytest
 
+from leadersim._addons.check.battery import Trials
 from leadersim._addons.check.symptoms import symptoms
+from leadersim._addons.check.systems.kubernetes import SILENT_CONNECTION, Kubernetes
 from protocols import registry
 from protocols.api import SECOND
 from protocols.products.sentinel.parameters import TILT_PERIOD
@@ -79,6 +81,22 @@ def test_the_refused_connections_that_a_lease_survives() -> None:
 
     assert not losses_s("kubernetes", crash | {"restart_after": f"{outage - 0.1}s"}, settings=settings)
     assert losses_s("kubernetes", crash | {"restart_after": f"{outage + 0.5}s"}, settings=settings)
+
+
+def test_the_failover_of_check_after_a_silent_connection_is_that_of_real_kubernetes() -> None:
+    """Five trials of Kubernetes 1.34.3 with these timers took 68.7 to 72.8 s."""
+    _, lease, quoted = seconds(SYMPTOMS["lease-timeout"].causes[-1])
+    settings = {
+        "lease_duration": int(lease) * SECOND,
+        "renew_deadline": 20 * SECOND,
+        "retry_period": 2 * SECOND,
+    }
+    system = Kubernetes(tuple(settings.items()), "kube-controller-manager", members=2)
+    runs = Trials(system, SILENT_CONNECTION, range(SEEDS)).run()
+    median = np.median([run.failover.value for run in runs if run.failover])
+
+    assert 68.7 <= median <= 72.8
+    assert 68.7 <= quoted <= 72.8
 
 
 @pytest.mark.slow

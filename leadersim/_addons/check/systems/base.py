@@ -243,6 +243,10 @@ class System(ABC):
         """The failure that `failover_time` is about."""
         return self.cases()[0]
 
+    def summary_cases(self) -> list[FaultCase]:
+        """Return the cases that the summary describes although no figure is named after them."""
+        return []
+
     @abstractmethod
     def runs(self, case: FaultCase) -> int:
         """Return the number of runs of a case."""

@@ -21,6 +21,7 @@ _CUT_OFF = {"partition": [["leader"], ["others"]]}
 _DURING_A_WRITE = {"event": "saving", "node": "leader", "nth": 4}
 FAULTS = {
     "machine_dead": FaultRow("leader's machine dead", {"power_off": "leader"}),
+    "silent_connection": FaultRow("machine dead, connections silent", {"power_off": "leader"}),
     "process_killed": FaultRow("leader killed", {"crash": "leader"}),
     "graceful_stop": FaultRow("leader stopped (SIGTERM)", {"stop": "leader"}),
     "pause": FaultRow("leader paused (GC)", {"pause": "leader"}, "for", "pause"),
@@ -53,7 +54,8 @@ FAULTS = {
     ),
     "clock_drift": FaultRow("partitioned with a slow clock", _CUT_OFF, noun="clock drift"),
 }
-"""Where the size is a latency or the rate of a clock, `scenario` adds it, and a duration."""
+"""Where the size is a latency or the rate of a clock, `scenario` adds it, and a duration. The system
+also adds the silence of `silent_connection`, whose length depends on its client."""
 OF_LEADER = ("machine_dead", "process_killed", "graceful_stop", "pause", "partition")
 OF_COORDINATOR = ("coordinator_outage", "coordinator_hang", "coordinator_latency")
 OF_ENSEMBLE = ("zone_partition", "coordinator_failover")

@@ -4,10 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
+from typing import Any
 
 from leadersim._addons.check.systems.base import (
     FINE_TIMEOUTS_NS,
     ROUND_TIMEOUTS_NS,
+    FaultCase,
     FaultRow,
     FigureName,
     System,
@@ -15,7 +17,13 @@ from leadersim._addons.check.systems.base import (
 )
 from leadersim._addons.check.systems.coordination import OF_COORDINATOR, OF_LEADER, LeaseSystem
 from protocols.api import SECOND
-from protocols.products.kubernetes import READ_IDLE_TIMEOUT, KubernetesParameters
+from protocols.products.kubernetes import PING_TIMEOUT, READ_IDLE_TIMEOUT, KubernetesParameters
+from sim.syntax.quantities import positive_duration, write_duration
+
+SILENT_CONNECTION = FaultCase("silent_connection")
+"""The leader's machine dies, and the standbys' connections to the API server go silent."""
+SILENCE_NS = READ_IDLE_TIMEOUT + PING_TIMEOUT
+"""How long client-go keeps using a connection on which nothing arrives."""
 
 
 @dataclass(frozen=True)
@@ -38,7 +46,25 @@ class Kubernetes(LeaseSystem):
     @property
     def faults(self) -> Mapping[str, FaultRow]:
         """The faults of the leader, its clock and the API server."""
-        return self.faults_named(*OF_LEADER, *OF_COORDINATOR, "clock_drift")
+        of_standbys = [case.fault for case in self.summary_cases()]
+        return self.faults_named(*OF_LEADER, *of_standbys, *OF_COORDINATOR, "clock_drift")
+
+    def summary_cases(self) -> list[FaultCase]:
+        """Return the silent connection, which can make a failover take several times as long."""
+        return [SILENT_CONNECTION] if self.has_standby else []
+
+    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
+        """Return one run of a case.
+
+        In reality, a silent connection stays silent while a new one would work at once. No fault tells the
+        two apart, so the API server is isolated until client-go has given up the old connection.
+        """
+        values = super().scenario(case, number)
+        if case == SILENT_CONNECTION:
+            silence = {"when": {"event": "crashed"}, "isolate": "servers", "for": write_duration(SILENCE_NS)}
+            values["faults"].append(silence)
+            values["duration"] = write_duration(positive_duration(values["duration"]) + SILENCE_NS)
+        return values
 
     @property
     def derived(self) -> tuple[str, ...]:
@@ -67,10 +93,10 @@ class Kubernetes(LeaseSystem):
         return 4 * self.values["retry_period"], 10 * self.values["retry_period"]
 
     def assumptions(self) -> list[str]:
-        """Return how the API server fails, and how a single replica comes back."""
+        """Return how the API server fails, and what a failover depends on."""
         lines = ["an API server that is down refuses connections, and one that hangs accepts them"]
         if self.has_standby:
-            return lines
+            return [*lines, "for failover_time, the standbys stay connected to the API server"]
         return [*lines, "the only replica is restarted after 1 s"]
 
     def switches_behind(self, figure: FigureName) -> list[str]:
