@@ -19,13 +19,17 @@ from leadersim._run.rules import finding_of
 from protocols.api import BrokenRule
 from sim.errors import ScenarioError
 
+_PRE_VOTE = {"pre_vote": True, "raft_prevote_disabled": False}
+"""The settings of etcd and Consul that control pre-vote, each with the value that turns it on."""
+
 
 def lint(deployment: Deployment) -> list[FileFinding]:
     """Return the findings of all rules."""
     rules = [_voters, _not_simulated, _of_the_product]
     if deployment.is_simulated:
         rules = [_voters, _of_the_product, _release_on_cancel]
-    return [finding for rule in (*rules, _coordinator, _leaving, _session) for finding in rule(deployment)]
+    rules += [_coordinator, _leaving, _pre_vote, _session]
+    return [finding for rule in rules for finding in rule(deployment)]
 
 
 def lint_at_any_size(election: ConfiguredElection, metrics: Sequence[EtcdMetrics]) -> list[FileFinding]:
@@ -106,6 +110,18 @@ def _leaving(deployment: Deployment) -> Iterator[FileFinding]:
         yield deployment.finding(
             "leaves-below-min-quorum", "leave_on_terminate", minimum=values["min_quorum"]
         )
+
+
+def _pre_vote(deployment: Deployment) -> Iterator[FileFinding]:
+    """Report that pre-vote is turned off, if the cluster could otherwise do without a follower."""
+    system = deployment.system
+    if not system.can_fail_over:
+        return
+    for key, with_pre_vote in _PRE_VOTE.items():
+        if system.values.get(key, with_pre_vote) != with_pre_vote:
+            yield deployment.finding(
+                "no-pre-vote", key, setting=deployment.settings[key].spelled(with_pre_vote)
+            )
 
 
 def _session(deployment: Deployment) -> Iterator[FileFinding]:

@@ -80,6 +80,10 @@ def outcome(run_check: Run, line: str) -> tuple[int, list[str]]:
         (ETCD, f"--members 1 {GATE}", 1, ["requirement-needs-failover"]),
         (ETCD, "--members 2", 1, ["two-voters"]),
         (ETCD, "--members 4", 0, ["even-voters"]),
+        (ETCD + "\npre-vote: false", "--members 3", 0, ["no-pre-vote"]),
+        (ETCD + "\npre-vote: false", "--members 1", 0, []),
+        (ETCD, "--members 3 --set pre_vote=false", 0, ["no-pre-vote"]),  # the default of etcd 3.4
+        ("server = true\nbootstrap_expect = 3\nraft_prevote_disabled = true", "", 0, ["no-pre-vote"]),
         (ETCD, "--members 5 --rtt 100ms --fsync 800ms", 0, []),
         (ETCD, "--rtt 101ms", 2, [MISSING, "timeout-below-ten-round-trips"]),
         (

@@ -11,6 +11,7 @@ from typing import Any
 import numpy as np
 import pytest
 
+import leadersim
 from leadersim._addons.check.battery import Trials
 from leadersim._addons.check.symptoms import symptoms
 from leadersim._addons.check.systems.kubernetes import SILENT_CONNECTION, Kubernetes
@@ -118,6 +119,20 @@ def test_the_lease_of_the_leader_of_consul(multiplier: int) -> None:
     times = losses_s("consul-cluster", fault, "12s", settings={"raft_multiplier": multiplier})
 
     assert max(times) - 10 == pytest.approx(lease * multiplier, abs=0.05)
+
+
+@pytest.mark.parametrize(("preset", "is_deposed"), [("etcd-3.4", True), ("etcd-3.5", False)])
+def test_a_returning_follower_deposes_the_leader_of_etcd_only_without_pre_vote(
+    preset: str, is_deposed: bool
+) -> None:
+    """The symptom etcd-higher-term says so, and the warning no-pre-vote rests on it."""
+    scenario = {
+        "duration": "12s",
+        "protocol": {"name": "etcd-cluster", "preset": preset},
+        "faults": [{"at": "1s", "isolate": "a follower", "for": "5s"}],
+    }
+
+    assert bool(leadersim.run(scenario).metrics["leadership_lost"]) == is_deposed
 
 
 def test_defaults_and_constants() -> None:

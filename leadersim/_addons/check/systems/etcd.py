@@ -37,5 +37,6 @@ class Etcd(ConsensusSystem):
         }
 
     def assumptions(self) -> list[str]:
-        """Return which release of etcd is simulated."""
-        return [f"the behaviour of {self.variant or 'etcd-3.5'}".replace("-", " ")]
+        """Return which release of etcd is simulated, and the default in which an older one differs."""
+        release = (self.variant or "etcd-3.5").replace("-", " ")
+        return [f"the behaviour of {release} (in 3.4, pre-vote is off by default)"]
