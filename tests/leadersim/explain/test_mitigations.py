@@ -373,7 +373,8 @@ def test_advice_starts_from_the_effective_value(
     others = {"zookeeper": {"servers": 1}, "redis-sentinel": {"min_replicas_to_write": 1}}.get(protocol, {})
 
     def advice(value: str) -> list[str]:
-        scenario = paused_scenario(workload=False, name=protocol, **others, **{name: value})
+        block: dict[str, Any] = {"name": protocol, name: value, **others}
+        scenario = paused_scenario(workload=False, **block)
         return settings(mitigations(scenario, needed=[0]))
 
     assert advice(written) == advice(effective)
