@@ -106,12 +106,13 @@ def _silent_failover(measured: Measurement) -> str:
     sample = measured.samples.get(SILENT_CONNECTION)
     if sample is None:
         return ""
-    typical, slow = measured.system.failover_figures
-    median = sample.figure("failover", typical.subject)
+    # A standby that had missed the last renewal waits for a whole lease more. That can be about half of
+    # the runs, so the median would jump between the two groups.
+    _, slow = measured.system.failover_figures
     tail = sample.figure("failover", slow.subject)
     return (
         "If the standbys' connections to the API server go silent at the same time, as when that server ran "
-        f"on the same machine, failover takes {median.text} ({slow.subject} {tail.text}). That is because "
+        f"on the same machine, failover can take {tail.text} ({slow.subject}). That is because "
         f"client-go keeps using a silent connection for {SILENCE_NS // SECOND} s."
     )
 

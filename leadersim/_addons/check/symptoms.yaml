@@ -55,7 +55,7 @@ Kubernetes:
       - *starved
       - >-
         The connection went silent, because the machine of its API server or load balancer died. client-go keeps using such a connection
-        for 45 s, and a standby may then wait for a whole lease. If the leader died too, a failover with a lease of 25 s takes about
+        for 45 s, and a standby may then wait for a whole lease. If the leader died too, a failover with a lease of 25 s can take about
         71 s. Longer timers make that worse. Look for "client connection lost".
     remedy: *longer-timers
     table: *timers
