@@ -11,7 +11,10 @@ from typing import Any
 import numpy as np
 import pytest
 
+import leadersim
+from leadersim._addons.check.battery import Trials
 from leadersim._addons.check.symptoms import symptoms
+from leadersim._addons.check.systems.kubernetes import SILENT_CONNECTION, Kubernetes
 from protocols import registry
 from protocols.api import SECOND
 from protocols.products.sentinel.parameters import TILT_PERIOD
@@ -81,6 +84,24 @@ def test_the_refused_connections_that_a_lease_survives() -> None:
     assert losses_s("kubernetes", crash | {"restart_after": f"{outage + 0.5}s"}, settings=settings)
 
 
+def test_the_failover_of_check_after_a_silent_connection_is_that_of_real_kubernetes() -> None:
+    """Five trials of Kubernetes 1.34.3 with these timers took 68.7 to 72.8 s."""
+    silence, lease, quoted = seconds(SYMPTOMS["lease-timeout"].causes[-1])
+    settings = {
+        "lease_duration": int(lease) * SECOND,
+        "renew_deadline": 20 * SECOND,
+        "retry_period": 2 * SECOND,
+    }
+    system = Kubernetes(tuple(settings.items()), "kube-controller-manager", members=2)
+    runs = Trials(system, SILENT_CONNECTION, range(SEEDS)).run()
+    times = [run.failover.value for run in runs if run.failover]
+    # As in the real trials, these standbys had missed the last renewal, and so waited for another lease.
+    slow = [time for time in times if time > silence + lease / 2]
+
+    assert np.median(slow) == pytest.approx(quoted, abs=4.4)  # a standby polls up to 4.4 s apart
+    assert 68.7 <= quoted <= 72.8
+
+
 @pytest.mark.slow
 def test_the_disk_stall_that_deposes_the_leader_of_etcd() -> None:
     [timeout] = seconds(SYMPTOMS["etcd-slow-fsync"].remedy)
@@ -100,6 +121,20 @@ def test_the_lease_of_the_leader_of_consul(multiplier: int) -> None:
     times = losses_s("consul-cluster", fault, "12s", settings={"raft_multiplier": multiplier})
 
     assert max(times) - 10 == pytest.approx(lease * multiplier, abs=0.05)
+
+
+@pytest.mark.parametrize(("preset", "is_deposed"), [("etcd-3.4", True), ("etcd-3.5", False)])
+def test_a_returning_follower_deposes_the_leader_of_etcd_only_without_pre_vote(
+    preset: str, is_deposed: bool
+) -> None:
+    """The symptom etcd-higher-term says so, and the warning no-pre-vote rests on it."""
+    scenario = {
+        "duration": "12s",
+        "protocol": {"name": "etcd-cluster", "preset": preset},
+        "faults": [{"at": "1s", "isolate": "a follower", "for": "5s"}],
+    }
+
+    assert bool(leadersim.run(scenario).metrics["leadership_lost"]) == is_deposed
 
 
 def test_defaults_and_constants() -> None:

@@ -11,7 +11,7 @@ from typing import Any, ClassVar, Literal, NamedTuple, Self
 from analysis.formatting import format_count
 from leadersim._run.loading import from_dict
 from protocols import registry
-from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec
+from protocols.api import MS, SECOND, BrokenRule, Environment, ProtocolSpec, would_adjust
 from sim.cluster.topology import Topology
 from sim.rng.distributions import Histogram
 from sim.scenario import Scenario
@@ -243,6 +243,10 @@ class System(ABC):
         """The failure that `failover_time` is about."""
         return self.cases()[0]
 
+    def summary_cases(self) -> list[FaultCase]:
+        """Return the cases that the summary describes although no figure is named after them."""
+        return []
+
     @abstractmethod
     def runs(self, case: FaultCase) -> int:
         """Return the number of runs of a case."""
@@ -353,12 +357,12 @@ class System(ABC):
             yield self.recommendable(map(self.retimed, timeouts_ns))
 
     def recommendable(self, timers: Iterable[Values | None]) -> list[System]:
-        """Return the configurations with those of the timers that are valid and break no rule."""
+        """Return a configuration for each set of timers that is valid, used as given, and breaks no rule."""
         found: dict[int, System] = {}
         for values in filter(None, timers):
             parameters = replace(self.parameters, **values)
             breaks_rule = any(values.keys() & rule.parameters for rule in self.broken_rules(parameters))
-            if breaks_rule or any(self.spec.check(parameters)):
+            if breaks_rule or any(self.spec.check(parameters)) or would_adjust(self.parameters, values):
                 continue
             other = self.changed(values)
             if other.timeout_ns <= PERIODS_MAX * other.period_ns:
