@@ -221,7 +221,6 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
 
 def _guess_metric(name: str, metrics: Mapping[str, MetricInfo]) -> str:
     """Return the metric that a name such as "p99_failover" means, with its percentile; "" if none."""
-    name = name.removeprefix("detail.")  # a needless prefix
     return (
         _guess_from_column(name, metrics) or _guess_statistic(name, metrics) or _guess_anomaly(name, metrics)
     )

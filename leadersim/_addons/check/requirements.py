@@ -50,8 +50,6 @@ class Requirement:
     @classmethod
     def parse(cls, text: str) -> Requirement:
         """Return the requirement in a text such as `failover_time.p99 < 20s`, or raise UserError."""
-        if text.strip().startswith("machine_failures"):
-            raise UserError("machine_failures was removed; use `power_off` faults in a scenario")
         match = re.fullmatch(r"\s*(\w+)\.(\w+)\s*(<=?|>=?|==(?= *0s?\s*$))\s*(\S+)\s*", text)
         group, subject, operator, bound = match.groups() if match else ("", "", "", "")
         groups = LIMITS if ">" in operator else (*TIMES, *IMPACTS)

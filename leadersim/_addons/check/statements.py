@@ -117,8 +117,6 @@ class Statement:
             raise UserError(f"{origin}: expected [ELECTION.]KEY=VALUE, such as lease_duration=60s")
         if key in ("rtt", "fsync", "session_timeout", "health_check"):
             raise UserError(f"{origin}: use {Argument[key.upper()]} instead")
-        if key == "shared_machines":
-            raise UserError(f"{origin}: this key was removed; use `machines:` in a scenario")
         value = yaml_document.parse_value(written, yaml_document.Document(origin, {}))
         try:
             facts = _Facts.model_validate({key: value})

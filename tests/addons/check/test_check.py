@@ -295,8 +295,6 @@ def test_a_network_that_is_slower_than_the_timeout_has_no_stable_leader(run_chec
         (["a.yaml", "--require", "survives.disk_stall >= 1s"], "no election here has"),
         (["a.yaml", "--require", "failover_time.p99 < 20"], "20"),
         (["a.yaml", "--session-timeout", "10s"], "only to ZooKeeper"),
-        (["a.yaml", "--require", "machine_failures.at_once >= 1"], "`power_off`"),
-        (["a.yaml", "--before", "a.yaml"], "each version"),
         (["k8s"], "the systems are kubernetes"),
         (["a.yaml", "--rtt", "1h"], "rtt: found"),
     ],

@@ -114,7 +114,6 @@ def test_a_statement_without_a_name_is_for_the_elections_that_lack_the_value() -
         ("lease_duration", "KEY=VALUE"),
         ("tick_time=2s", "no election here has this key"),
         ("shop/manger.members=2", "did you mean 'shop/manager'"),
-        ("shared_machines=3", "`machines:`"),
         ("rtt=5ms", "`rtt`"),
     ],
 )

@@ -62,9 +62,7 @@ def test_no_setting_shares_a_measured_column(sweep: Sweep) -> None:
 @pytest.mark.parametrize(
     ("written", "meant"),
     [
-        ("detail.split_votes", "split_votes"),
-        ("detail.writes.refused", "rejected_writes"),
-        ("detail.violations.election_safety", "violations.election_safety"),
+        ("violations_election_safety", "violations.election_safety"),
         ("latency_p99", "latency.p99"),
     ],
 )

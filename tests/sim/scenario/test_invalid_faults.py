@@ -32,7 +32,6 @@ from tests.sim.scenario.small_faults import SMALL, faults, wrong
         ("at: 1s, crash: each server", "faults.0.crash: 'each server' needs `rate`"),
         ("when: {event: led, node: each server}, crash: n1", "faults.0.when.node: found 'each server'"),
         ("rate: machine-fails, crash: n1", "expected a rate such as"),
-        ("seen: 4 in 18 months, crash: n1", "faults.0.seen: `seen` was removed; give a `rate`"),
         ("at: 1, crash: n1", "faults.0.at: found 1 without a unit"),
         ("at: 5s..2s, crash: n1", "faults.0.at: found '5s..2s', expected the earlier time first"),
         ("at: 20s..30s, crash: n1", "faults.0.at: found 30s, expected a time before 30s, the end of the run"),
