@@ -21,7 +21,7 @@ if TYPE_CHECKING:
 
 @checked
 def read(
-    path: str | Path, leave_out: Collection[str] = (), *, trusted: Trusted = False
+    path: str | Path, *, leave_out: Collection[str] = (), trusted: Trusted = False
 ) -> Result | sweep.Sweep:
     """Load results that were saved by `Result.write`, `Sweep.save`, or the `out` option.
 

@@ -114,7 +114,7 @@ class ClusterView:
         return {server for server in self.servers if self.is_connected(node, server)}
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, kw_only=True)
 class QuorumRules:
     """The default quorum rules, under which a leader needs a majority of the servers.
 
@@ -260,7 +260,7 @@ class QuorumRules:
         return self.election_blocked(view) is None
 
 
-@dataclass(frozen=True)
+@dataclass(frozen=True, kw_only=True)
 class NoQuorum(QuorumRules):
     """The rules of a protocol in which any running contender can elect itself, as in Bully.
 

@@ -47,7 +47,7 @@ LOG_RATIO = 30
 
 @apply_style
 def failover_cdf(
-    source: Source, metric: str = "failover_time", by: By = None, ax: Axes | None = None
+    source: Source, metric: str = "failover_time", *, by: By = None, ax: Axes | None = None
 ) -> Axes:
     """Plot the empirical cumulative distribution of failover times.
 
@@ -184,7 +184,7 @@ _REPEAT_HATCHES = ("", "....", "xxx", "|||")
 
 
 @apply_style
-def failover_phases(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
+def failover_phases(source: Source, *, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the phases of failovers as stacked bars.
 
     The x coordinate is in seconds since the start of the failure. The bars are at y = 0, 1, 2 and so on, from

@@ -68,7 +68,7 @@ _MAX_CLOCK_TICKS = 6
 
 
 @apply_style
-def lanes(source: Source, ax: Axes | None = None) -> Axes:
+def lanes(source: Source, *, ax: Axes | None = None) -> Axes:
     """Plot the timeline of one run: its faults, who led when, and the outages and split brain that followed.
 
     The x coordinate is in seconds since the start of the run, as in the tables of a `Result`. That is also

@@ -32,7 +32,7 @@ MAX_MESSAGE_TYPES = 8
 
 
 @apply_style
-def message_cost(source: Source, by: By = None, ax: Axes | None = None) -> Axes:
+def message_cost(source: Source, *, by: By = None, ax: Axes | None = None) -> Axes:
     """Plot the mean number of messages per simulated second, with a bar for each group of runs.
 
     The x coordinate is in messages per second. The bars are at y = 0, 1, 2 and so on, from the top.

@@ -54,6 +54,7 @@ _SYMBOLS = {_UNSAFE: "o", "split brain": "x", "lost writes": "+", _UNFINISHED: "
 def heat_map(
     source: Source,
     metric: str = "failover_time",
+    *,
     x: str | None = None,
     y: str | None = None,
     ax: Axes | None = None,

@@ -145,7 +145,7 @@ def _is_inline() -> bool:
     return os.environ.get("MPLBACKEND", "").startswith("module://matplotlib_inline")
 
 
-def save(ax: Axes, path: str | PathLike[str] | IO[bytes], kind: str | None = None) -> None:
+def save(ax: Axes, path: str | PathLike[str] | IO[bytes], *, kind: str | None = None) -> None:
     """Write the figure of a plot to a file. A PNG or SVG of the same plot always has the same bytes.
 
     Args:

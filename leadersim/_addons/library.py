@@ -143,7 +143,7 @@ def library(
         summary,
         parameters,
         (role,),
-        check_all,
+        check=check_all,
         files=_list_files(words),
         has_adapter=True,
         exclusive_leadership=False,

@@ -95,7 +95,7 @@ def explain(
         >>> explanation.finding, explanation.status
         (None, 'pass')
     """
-    loaded = load(scenario, overrides, protocol, trusted=trusted)
+    loaded = load(scenario, overrides, protocol=protocol, trusted=trusted)
     case = {**loaded.as_dict(), "seed": loaded.seed if seed is None else seed}
     case.setdefault("warm_up", write_warm_up(loaded))
     origin = find_command(loaded)

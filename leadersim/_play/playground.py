@@ -94,7 +94,7 @@ class Playground:
     @cached_property
     def own(self) -> Scenario:
         """The scenario without the page's changes. Raises UserError if it cannot be played."""
-        scenario = load(self.path, self.overrides, self.protocol, trusted=self.trusted)
+        scenario = load(self.path, self.overrides, protocol=self.protocol, trusted=self.trusted)
         _check_playable(scenario.protocol.name)
         return scenario
 
@@ -152,7 +152,7 @@ class Playground:
     def _load(self, changes: Mapping[str, Any]) -> Scenario:
         written = (f"{key}={json.dumps(value)}" for key, value in changes.items())
         trusted = (NO_ELECTION,) if self.lesson else self.trusted
-        return load(self.path, (*self.overrides, *written), self.protocol, trusted=trusted)
+        return load(self.path, (*self.overrides, *written), protocol=self.protocol, trusted=trusted)
 
     # From a setup to a scenario -----------------------------------------------------------------
 

@@ -15,7 +15,7 @@ def draw(sweep: Sweep, path: Path | str | None, x: str | None) -> Axes:
     """Draw the three results of a sweep, and save the figure if there is a path."""
     from analysis import plots  # imported late, since matplotlib takes long to load
 
-    ax = plots.comparison(sweep, x)
+    ax = plots.comparison(sweep, x=x)
     if path is not None:
         plots.save(ax, path)
     return ax

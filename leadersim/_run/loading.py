@@ -51,8 +51,8 @@ _RULES_ON_LATENCY = ("timeout-below-round-trip", "timeout-below-exchange", "time
 def load(
     scenario: Source,
     overrides: Overrides = (),
-    protocol: str | ProtocolSpec | None = None,
     *,
+    protocol: str | ProtocolSpec | None = None,
     trusted: Trusted = True,
 ) -> Scenario:
     """Read and validate a scenario, or make a changed copy of one.
@@ -138,7 +138,7 @@ def load_or_skip(
         ScenarioError: The scenario is invalid with its own protocol too, or `skipped` is None.
     """
     try:
-        return load(source, overrides, protocol, trusted=trusted)
+        return load(source, overrides, protocol=protocol, trusted=trusted)
     except ScenarioError as error:
         if skipped is None or not protocol or error.problems[0].is_refusal:
             raise

@@ -503,7 +503,7 @@ class LockContender(TcpContender):
     """A contender that leads while it holds the lock. The fencing token is its term."""
 
     def __init__(self, host: Host, group: Group, parameters: LockServerParameters, image: Storage) -> None:
-        super().__init__(host, parameters.client_clock, parameters.release_on_stop)
+        super().__init__(host, clock=parameters.client_clock, release_on_stop=parameters.release_on_stop)
         self.parameters = parameters
         self.server: NodeId = group.servers[0]
 

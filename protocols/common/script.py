@@ -95,6 +95,7 @@ class ScriptRunner:
         self,
         host: Host,
         script: Script,
+        *,
         name: str = "script",
         send: Callable[[NodeId, Any], None] | None = None,
     ) -> None:

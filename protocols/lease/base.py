@@ -226,7 +226,7 @@ class Contender:
 
     replies: ClassVar[tuple[type, ...]] = ()
 
-    def __init__(self, host: Host, clock: str = "monotonic", release_on_stop: bool = False) -> None:
+    def __init__(self, host: Host, *, clock: str = "monotonic", release_on_stop: bool = False) -> None:
         self.host = host
         self.clock = clock_of(host, clock)
         self.term: int | None = None

@@ -46,7 +46,7 @@ class TcpContender(Contender):
     """A contender whose calls travel over TCP. A pending call fails at once if its connection is reset."""
 
     def __init__(self, host: Host, clock: str, release_on_stop: bool) -> None:
-        super().__init__(host, clock, release_on_stop)
+        super().__init__(host, clock=clock, release_on_stop=release_on_stop)
         self._connections = Connections(host, self._on_reply, self._on_closed, opened=self._on_opened)
         self._by_server: dict[NodeId, Connection] = {}
         self._awaited: Connection | None = None  # the connection whose handshake the script waits for

@@ -417,7 +417,7 @@ class RowContender(TcpContender):
 
     def __init__(self, host: Host, group: Group, parameters: DatabaseRowParameters, image: Storage) -> None:
         clock = "wall" if parameters.time == "client" else "monotonic"
-        super().__init__(host, clock, parameters.release_on_stop)
+        super().__init__(host, clock=clock, release_on_stop=parameters.release_on_stop)
         self.parameters = parameters
         self.server = group.servers[0]
 

@@ -512,7 +512,7 @@ class LeaderElector(TcpContender):
     """
 
     def __init__(self, host: Host, group: Group, parameters: KubernetesParameters, image: Storage) -> None:
-        super().__init__(host, parameters.clock, parameters.release_on_cancel)
+        super().__init__(host, clock=parameters.clock, release_on_stop=parameters.release_on_cancel)
         self.parameters = parameters
         self.server = group.servers[0]
         self.fixed_identity = parameters.identity(group.contenders.index(host.id))

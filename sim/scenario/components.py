@@ -146,7 +146,7 @@ def _read_protocol(written: object, context: Context) -> ProtocolBlock:
     has_regions = isinstance(network, Mapping) and "regions" in network  # `network:` is validated later
     own = component.spec.workload
     resources = own.resources(None, component.spec) if own else ()
-    context.names = Names(Group(contenders, servers, (), resources), None if has_regions else ())
+    context.names = Names(Group(contenders, servers, resources=resources), None if has_regions else ())
     context.protocol = component.spec
     context.parameters = component.parameters
     return component

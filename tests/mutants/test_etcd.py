@@ -50,7 +50,7 @@ def count(result: Result, metric: str) -> float:
 def test_e01_and_e02_tutorials_elect_several(kind: str, file: str) -> None:
     """E01: a key per node; E02: a put without a condition. In the same scenario the recipe elects one."""
     scenario = scenario_file(file)
-    found = [run(load(scenario, ["expect={}"], name)) for name in ("etcd", f"etcd-naive-{kind}")]
+    found = [run(load(scenario, ["expect={}"], protocol=name)) for name in ("etcd", f"etcd-naive-{kind}")]
 
     assert [count(each, "stale_leaders") for each in found] == [0, 1]
     assert [bool(each.verdict.violations) for each in found] == [False, True]

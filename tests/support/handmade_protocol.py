@@ -34,7 +34,7 @@ def idle_cluster(rules: QuorumRules, contenders: int = 3, servers: int = 0, **pa
         "does nothing",
         NoParameters,
         tuple(roles),
-        lambda _: (),
+        check=lambda _: (),
         quorum_rules=lambda _: rules,
         exclusive_leadership=False,
     )

@@ -197,7 +197,7 @@ def probes(world: World, nodes: int, blocks: dict[str, Any]) -> Topology:
         "contender", "n", lambda _: nodes, lambda host, _, __, image: Probe(host, world, image), Numbers
     )
     spec = ProtocolSpec(
-        "probe", "does nothing", NoParameters, (role,), lambda _: (), exclusive_leadership=False
+        "probe", "does nothing", NoParameters, (role,), check=lambda _: (), exclusive_leadership=False
     )
     usual = from_dict(
         {

@@ -366,11 +366,11 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
         "protocol.check_quorum=true",
         "protocol.voter_stickiness=true",
     ]
-    cut = load(scenario_file("calibration/etcd-cut"), like_etcd, alone)
+    cut = load(scenario_file("calibration/etcd-cut"), like_etcd, protocol=alone)
     (found,) = acknowledged_writes(run(cut, seed=1, trace="summary"))
     assert 2 <= (found or 0) <= 12
 
-    alone_with_client = load(scenario_file("etcd-cut-off-acknowledges-nothing"), like_etcd, alone)
+    alone_with_client = load(scenario_file("etcd-cut-off-acknowledges-nothing"), like_etcd, protocol=alone)
     verdict = run(alone_with_client, seed=1).verdict
     assert verdict.status == "fail"
     assert "operations.ok" in [each.name for each in list_expected(verdict) if each.outcome == "failed"]

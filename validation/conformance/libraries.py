@@ -142,7 +142,7 @@ def _protocol(
     if server:
         roles.append(Role("server", "s", lambda settings: 1, serve, Journal))
     return ProtocolSpec(
-        program, program, parameters, tuple(roles), check, exclusive_leadership=False, **traits
+        program, program, parameters, tuple(roles), check=check, exclusive_leadership=False, **traits
     )
 
 

@@ -91,9 +91,9 @@ def _arguments(main: Main, settings: Any) -> dict[str, Any]:
 def service(
     main: Main,
     servers: Mapping[str, Main | Ensemble] | None = None,
+    *,
     writes: Iterable[str] = (),
     isolate: Iterable[str] = (),
-    *,
     lease: float = 10.0,
     tolerates: Iterable[str] | None = None,
     storage: Durability = "synced",

@@ -138,7 +138,9 @@ def test_redis_is_not_assumed_to_keep_a_lock_through_a_restart(name: str, is_gua
 def test_the_default_guarantees_follow_from_the_servers_of_the_election() -> None:
     def tolerated(*names: str, writes: tuple[str, ...] = ()) -> set[str]:
         return set(
-            service(planted.correct, {name: getattr(servers, name) for name in names}, writes).tolerates
+            service(
+                planted.correct, {name: getattr(servers, name) for name in names}, writes=writes
+            ).tolerates
         )
 
     assert tolerated("postgres") == set()

@@ -165,7 +165,7 @@ def test_an_entry_of_expect_covers_only_what_it_measures(expected: str, lines: l
 def test_the_expectations_of_an_example_apply_only_to_its_own_protocol() -> None:
     own = leadersim.load("ring-crash")
     limited = leadersim.load(own, {"expect.downtime": "< 1s"})
-    restated = leadersim.load("ring-crash", {"expect.election_time": "< 1s"}, "raft")
+    restated = leadersim.load("ring-crash", {"expect.election_time": "< 1s"}, protocol="raft")
 
     for other in (leadersim.load(own, protocol="raft"), leadersim.load("ring-crash", {"protocol": "raft"})):
         assert (len(other.expect), len(other.preconditions)) == (0, 1)

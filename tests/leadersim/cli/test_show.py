@@ -43,7 +43,7 @@ TOY = ProtocolSpec(
     "A toy\nprotocol",
     ToyParameters,
     (),
-    lambda parameters: (),
+    check=lambda parameters: (),
     presets=(SLOW,),
     exclusive_leadership=False,
 )

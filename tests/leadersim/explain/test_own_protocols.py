@@ -85,7 +85,7 @@ def case(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Case:
     def make(process: Any, **blocks: Any) -> dict[str, Any]:
         role = Role("contender", "n", lambda settings: settings.nodes, process, NoDisk)
         spec = ProtocolSpec(
-            "toy", "A toy", Settings, (role,), lambda settings: (), exclusive_leadership=False
+            "toy", "A toy", Settings, (role,), check=lambda settings: (), exclusive_leadership=False
         )
         monkeypatch.setitem(registry._registered, "toy", spec)
         head = {

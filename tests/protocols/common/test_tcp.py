@@ -52,7 +52,7 @@ class NoParameters:
 SPEC = ProtocolSpec(
     "ends", "Two processes that talk.", NoParameters,
     (Role("contender", "n", lambda _: 2, lambda host, *_: End(host)),),
-    lambda _: (),
+    check=lambda _: (),
 exclusive_leadership=False,
 )  # fmt: skip
 

@@ -218,7 +218,7 @@ def test_servers_beside_contenders() -> None:
     """A coordination service: its members are s1, s2 ..., and replicate among themselves only."""
     role = server_role(machine=Counter, count=lambda parameters: 3, contend=False)
     bench = Bench(
-        ProtocolSpec("toy", "A toy.", RaftParameters, (role,), check, exclusive_leadership=False),
+        ProtocolSpec("toy", "A toy.", RaftParameters, (role,), check=check, exclusive_leadership=False),
         RaftParameters(),
     )
     bench.fire("s2", "election")

@@ -60,7 +60,7 @@ def world(process: type[Idle] = Idle, resources: tuple[str, ...] = (), **spec: A
 
     roles = (role("contender", "n", 2), role("server", "s", 3))
     protocol = ProtocolSpec(
-        "toy", "a toy", NoParameters, roles, lambda _: (), exclusive_leadership=False, **spec
+        "toy", "a toy", NoParameters, roles, check=lambda _: (), exclusive_leadership=False, **spec
     )
     layout = Topology(from_dict(scenario(duration="100ms")), protocol)
     layout.group = replace(layout.group, resources=resources)
@@ -113,7 +113,7 @@ def test_where_contenders_are_servers_there_is_one_leadership() -> None:
 
 def _contenders_only() -> ProtocolSpec:
     role = Role("contender", "n", lambda _: 2, lambda host, *_: Idle(host), EmptyStorage)
-    return ProtocolSpec("toy", "a toy", NoParameters, (role,), lambda _: (), exclusive_leadership=False)
+    return ProtocolSpec("toy", "a toy", NoParameters, (role,), check=lambda _: (), exclusive_leadership=False)
 
 
 def test_what_servers_tell_of_their_own_election_is_no_trace_event() -> None:

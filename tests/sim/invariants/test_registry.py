@@ -21,7 +21,9 @@ class NoParameters:
     """A protocol without parameters."""
 
 
-SPEC = ProtocolSpec("toy", "A toy.", NoParameters, (), lambda parameters: (), exclusive_leadership=False)
+SPEC = ProtocolSpec(
+    "toy", "A toy.", NoParameters, (), check=lambda parameters: (), exclusive_leadership=False
+)
 
 
 def test_opt_in_invariants_apply_only_to_protocols_that_guarantee_them() -> None:

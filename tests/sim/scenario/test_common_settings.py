@@ -31,7 +31,7 @@ RAFT = {"duration": "1s", "protocol": {"name": "raft", "heartbeat_interval": "10
     ],
 )
 def test_timeout_replaces_the_timers_of_the_file(protocol: str, expected: dict[str, object]) -> None:
-    scenario = leadersim.load(RAFT, {"timeout": "3s"}, protocol)
+    scenario = leadersim.load(RAFT, {"timeout": "3s"}, protocol=protocol)
     assert {name: getattr(scenario.protocol.parameters, name) for name in expected} == expected
     assert scenario.dropped == ()
     assert leadersim.loads(scenario.to_yaml()).protocol == scenario.protocol
@@ -69,7 +69,7 @@ def test_the_other_timers_follow_a_main_timer_that_replaces_timeout(
 
 def test_a_protocol_that_refuses_the_timeout_runs_once_its_own_timer_is_given() -> None:
     """The scenario's `timeout` of 4 s is too short for a Consul session."""
-    scenario = leadersim.load("crashed-leader", {"protocol.session_ttl": "20s"}, "consul-lock")
+    scenario = leadersim.load("crashed-leader", {"protocol.session_ttl": "20s"}, protocol="consul-lock")
     assert scenario.protocol.parameters.session_ttl == 20 * SECOND
 
 
@@ -93,7 +93,7 @@ def test_the_main_timer_never_contradicts_timeout_silently() -> None:
 )
 def test_a_timeout_is_neither_raised_nor_rounded(protocol: str, timeout: str, reason: str) -> None:
     with pytest.raises(ScenarioError, match=reason):
-        leadersim.load(RAFT, {"timeout": timeout}, protocol)
+        leadersim.load(RAFT, {"timeout": timeout}, protocol=protocol)
 
 
 def test_a_comparison_goes_on_after_a_refusal_but_not_after_a_typing_error() -> None:
@@ -129,7 +129,7 @@ def test_equal_timeouts_tolerate_equal_pauses(protocol: str, pause: str, leaders
 @pytest.mark.parametrize("protocol", registry.BUILT_IN)
 def test_nodes_counts_the_contenders(protocol: str) -> None:
     for overrides, count in ({}, 4), ({"nodes": 5}, 5):
-        assert len(topology_of(leadersim.load(RAFT, overrides, protocol)).group.contenders) == count
+        assert len(topology_of(leadersim.load(RAFT, overrides, protocol=protocol)).group.contenders) == count
 
 
 def test_the_short_names_stand_for_paths() -> None:

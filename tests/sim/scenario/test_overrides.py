@@ -49,7 +49,9 @@ def check(parameters: StubParameters) -> Iterable[str]:
 def stub(monkeypatch: pytest.MonkeyPatch) -> None:
     """Register a protocol for the length of a test."""
     role = replace(registry.get("raft").roles[0], prefix="p", count=lambda parameters: parameters.nodes)
-    spec = ProtocolSpec("stub-lease", "A stub.", StubParameters, (role,), check, exclusive_leadership=False)
+    spec = ProtocolSpec(
+        "stub-lease", "A stub.", StubParameters, (role,), check=check, exclusive_leadership=False
+    )
     monkeypatch.setitem(registry._registered, spec.name, spec)
 
 

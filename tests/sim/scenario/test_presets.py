@@ -32,7 +32,7 @@ SPEC = ProtocolSpec(
     "A toy.",
     Parameters,
     (Role("contender", "n", lambda parameters: 3, _nobody, _nobody),),
-    lambda parameters: ["tries must not be 13"] if parameters.tries == 13 else [],
+    check=lambda parameters: ["tries must not be 13"] if parameters.tries == 13 else [],
     presets=(Preset("product-1", "A product.", {"ttl": Setting(15_000 * MS, "its manual")}),),
     exclusive_leadership=False,
 )

@@ -33,7 +33,7 @@ class Stage:
 
     @property
     def group(self) -> Group:
-        return Group(self.contenders, self.servers, ("c1", "c2"), ("r1",))
+        return Group(self.contenders, self.servers, clients=("c1", "c2"), resources=("r1",))
 
     def leader(self) -> str | None:
         return self.leading
