@@ -4,8 +4,8 @@ Subclass `RaftServer`, `LeaseContender` or `ZooKeeperRecipe`, override the metho
 your class to `variant`. You can use the result wherever leadersim accepts a protocol.
 
 leadersim creates a new instance of your class whenever a node starts, so its attributes are lost in a crash.
-The classes have more methods and attributes than are documented here, and those may change in any release.
-Take care not to reuse their names: `dir(RaftServer)` lists them.
+The documented methods and attributes are provisional, so a minor version may change them. The classes have
+further ones. Take care not to reuse their names: `dir(RaftServer)` lists them.
 """
 
 from __future__ import annotations
@@ -107,8 +107,8 @@ def _check_spelling(process: type[_Extensible], name: str) -> None:
         )
 
 
-# These classes add no behaviour. They say what users may rely on: the attributes in their docstrings, and the
-# inherited methods in `_documented`, which the reference and the list of stable names include.
+# These classes add no behaviour. They say what a variant may use: the attributes in their docstrings, and the
+# inherited methods in `_documented`, which the reference includes.
 
 
 class RaftServer(Raft, _Extensible):

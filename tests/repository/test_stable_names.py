@@ -3,9 +3,10 @@
 from __future__ import annotations
 
 import inspect
+import json
+import re
 from collections.abc import Iterator
 from pathlib import Path
-from types import ModuleType
 from typing import Any
 
 import click
@@ -18,14 +19,88 @@ from leadersim._cli.output.console import Exit
 from leadersim._run.loading import json_schema
 from sim.faults import FAULTS
 from tests.conftest import Golden
-from tools.documents import python_api
+from tests.support.paths import ROOT
+from tools.documents import promise, python_api, reference
+
+VARIABLES = {
+    "result": "leadersim.Result",
+    "sweep": "leadersim.Sweep",
+    "scenario": "leadersim.Scenario",
+    "plots": "leadersim.plots",
+    "on": "leadersim.faults.ActiveFault",
+    "host": "leadersim.protocol.Host",
+    "group": "leadersim.protocol.Group",
+    "timer": "leadersim.protocol.Timer",
+    "random": "leadersim.protocol.Random",
+    "runner": "leadersim.protocol.ScriptRunner",
+    "client": "leadersim.protocol.Client",
+    "SPEC": "leadersim.protocol.ProtocolSpec",
+}
+"""What the variables of the guides usually hold."""
 
 
 def test_stable_names_have_not_changed(golden: Golden, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("protocols.registry._registered", {})  # earlier tests may have registered mutants
-    names = {*list_scenario_keys(), *list_commands(), *list_metrics(), *list_python_names()}
+    names = {*list_scenario_keys(), *list_commands(), *list_metrics()}
+    names.update(f"python {name}" for name in list_python_names())
 
     golden.check(Path(__file__).with_name("stable_names.txt"), "".join(f"{name}\n" for name in sorted(names)))
+
+
+def test_every_name_in_the_promise_exists() -> None:
+    existing = set(list_public_paths())
+    promised = {f"leadersim.{name}" for name in promise.ADD_ON_NAMES}
+    for owner, names in promise.STABLE.items():
+        prefix = f"leadersim.{owner}." if owner else "leadersim."
+        promised.update(prefix + name for name in names.split() if name != "__init__")
+
+    assert promised - existing == set()
+
+
+def test_guides_examples_and_notebooks_use_no_unlisted_name() -> None:
+    unlisted = {path for path in list_public_paths() if not promise.is_listed(path)}
+    used: set[tuple[str, str]] = set()
+    for file, text in read_guides():
+        used.update((file.name, path) for path in find_paths(text) if path in unlisted)
+
+    assert used == set(), "use other names, or add these to tools/documents/promise.py"
+
+
+def read_guides() -> Iterator[tuple[Path, str]]:
+    """Yield the README, the handwritten pages, the example protocols and the notebooks, with their text."""
+    generated = {reference.FOLDER / f"{name}.md" for name in reference.PAGES}
+    pages = {ROOT / "README.md", *ROOT.glob("docs/**/*.md")} - generated
+    for file in (*pages, *ROOT.glob("leadersim/examples/*.py")):
+        yield file, file.read_text("utf-8")
+    for file in ROOT.glob("notebooks/*.ipynb"):
+        for cell in json.loads(file.read_text("utf-8"))["cells"]:
+            yield file, "".join(cell["source"])
+
+
+def find_paths(text: str) -> Iterator[str]:
+    """Yield the names that a text imports, writes in full, or looks up on one of the `VARIABLES`."""
+    yield from re.findall(r"leadersim(?:\.\w+)+", text)
+    for module, names in re.findall(r"from (leadersim[.\w]*) import (\([^)]*|.*)", text):
+        yield from (f"{module}.{name}" for name in re.findall(r"\w+", names))
+    for variable, owner in VARIABLES.items():
+        yield from (f"{owner}.{name}" for name in re.findall(rf"\b{variable}\.(\w+)", text))
+
+
+def list_public_paths() -> Iterator[str]:
+    """Yield every exported name and every member that has a docstring, whether it is promised or not."""
+    for path, value in list_exports().items():
+        yield path
+        if inspect.isclass(value) and not python_api.link_keys(value):
+            yield from (f"{path}.{name}" for name in python_api.list_attributes(value))
+            yield from (f"{path}.{member.name}" for member in python_api.list_members(value))
+
+
+def list_exports() -> dict[str, Any]:
+    exports = {}
+    for module in python_api.MODULES:
+        for name in module.__all__:
+            exports[f"{module.__name__}.{name}"] = getattr(module, name)
+    return exports
 
 
 def list_scenario_keys() -> Iterator[str]:
@@ -39,8 +114,12 @@ def list_scenario_keys() -> Iterator[str]:
             yield from walk(schema["$defs"][name], place, (*entered, name))
         keys = part.get("properties", {})
         if "const" in keys.get("name", ()):
+            if keys["name"]["const"] in promise.ADD_ON_PROTOCOLS:
+                return
             path += f"[{keys['name']['const']}]"
         for key, value in keys.items():
+            if value.get("doNotSuggest"):
+                continue  # an internal setting
             yield f"scenario {path}.{key}".replace(" .", " ")
             if key != "expect":  # its keys include the detailed metrics
                 yield from walk(value, f"{path}.{key}", entered)
@@ -59,6 +138,8 @@ def list_scenario_keys() -> Iterator[str]:
 def list_commands() -> Iterator[str]:
     yield from (f"exit {code.value} {code.name}" for code in Exit)
     for name in (name for group in COMMANDS.values() for name in group):
+        if name in promise.ADD_ON_COMMANDS:
+            continue
         command = cli.get_command(click.Context(cli), name)
         assert command is not None
         yield f"command {name}"
@@ -77,34 +158,34 @@ def list_metrics() -> Iterator[str]:
 
 
 def list_python_names() -> Iterator[str]:
-    """Yield everything that the Python reference documents."""
-    public = {}
-    for module in python_api.MODULES:
-        for name in module.__all__:
-            public[f"python {module.__name__}.{name}"] = getattr(module, name)
-
-    for path, value in public.items():
+    """Yield the stable Python names, each with its arguments or members."""
+    stable = {path: value for path, value in list_exports().items() if is_stable(path)}
+    for path, value in stable.items():
         yield path
         if python_api.link_keys(value):
             continue  # its arguments are scenario keys, which are listed already
         if inspect.isfunction(value):
             yield from list_arguments(path, inspect.signature(value))
-        elif inspect.ismodule(value):
-            yield from list_attributes(path, value)
         elif inspect.isclass(value):
-            public_bases = [base for base in value.__mro__[1:] if base in public.values()]
+            public_bases = [base for base in value.__mro__[1:] if base in stable.values()]
             yield from list_class(path, value, public_bases)
 
 
+def is_stable(path: str) -> bool:
+    return promise.find_status(path) == "stable"
+
+
 def list_class(path: str, cls: type, public_bases: list[type]) -> Iterator[str]:
-    """Yield the constructor arguments and the documented members of a class."""
+    """Yield the constructor arguments and the stable members of a class."""
     # The reference describes inherited members under the public base class, so the inheritance is promised.
     for base in public_bases:
         yield f"{path} inherits {base.__name__}"
-    if constructor := python_api.read_constructor(cls):
+    if constructor := python_api.read_constructor(path, cls):
         yield from list_arguments(path, constructor)
     yield from list_attributes(path, cls)
     for member in python_api.list_members(cls):
+        if not is_stable(f"{path}.{member.name}"):
+            continue
         if member.signature:
             yield f"{path}.{member.name}()"
             yield from list_arguments(f"{path}.{member.name}", member.signature)
@@ -123,19 +204,18 @@ def list_arguments(path: str, signature: inspect.Signature) -> Iterator[str]:
             yield f"{path}({argument.name}) position {position}"
 
 
-def list_attributes(path: str, owner: type | ModuleType) -> Iterator[str]:
-    """Yield the attributes that a docstring lists. A rename can miss the docstring, so check each one."""
+def list_attributes(path: str, owner: type) -> Iterator[str]:
+    """Yield the stable attributes in a docstring. A rename can miss the docstring, so check each one."""
     for name in python_api.list_attributes(owner):
         assert has_attribute(owner, name), f"{path}.{name} is documented, but does not exist"
-        yield f"{path}.{name}"
+        if is_stable(f"{path}.{name}"):
+            yield f"{path}.{name}"
 
 
-def has_attribute(owner: type | ModuleType, name: str) -> bool:
-    """Return whether a module, or an instance of a class, has an attribute."""
+def has_attribute(owner: type, name: str) -> bool:
+    """Return whether an instance of a class has an attribute."""
     if hasattr(owner, name):
         return True
-    if isinstance(owner, ModuleType):
-        return False
     # Only the source shows the attributes that `__init__` assigns.
     for base in owner.__mro__:
         source = python_api.read_class(base)

@@ -17,6 +17,7 @@ from tests.support.paths import DOCUMENTS
 from tests.support.public_api import public_objects
 from tools.documents import diagrams, python_api, reference
 from tools.documents.markdown import format_cell, start_table
+from tools.documents.promise import is_listed
 
 DIAGRAMS = diagrams.find_diagrams()
 OBJECTS = public_objects()
@@ -44,18 +45,20 @@ def test_each_image_of_lanes_is_one_diagram() -> None:
 
 
 @pytest.mark.parametrize("module", python_api.MODULES, ids=lambda module: module.__name__)
-def test_the_page_of_a_module_has_its_public_objects_and_no_internals(module: ModuleType) -> None:
+def test_the_page_of_a_module_has_its_listed_names_and_no_others(module: ModuleType) -> None:
     text = (reference.FOLDER / f"{python_api.name_page(module)}.md").read_text("utf-8")
-    expected = [f"`{module.__name__}.{name}`" for name in module.__all__]
+    prefix = f"{module.__name__}."
+    headings = {prefix + name: prefix + name for name in module.__all__}
     for name in module.__all__:
         value = getattr(module, name)
         # The reference of scenario files describes these. Their methods are for the simulator.
         is_part_of_scenario = module is config or value in FAULTS.values()
         if inspect.isclass(value) and not is_part_of_scenario:
-            members = [path for path in OBJECTS if path.startswith(f"{module.__name__}.{name}.")]
-            expected += [f"`{path.removeprefix(f'{module.__name__}.')}`" for path in members]
+            members = [path for path in OBJECTS if path.startswith(f"{prefix}{name}.")]
+            headings |= {path: path.removeprefix(prefix) for path in members}
+    shown = re.findall(r"(?m)^(?:#+|\|) `([\w.]+)`", text)
 
-    assert [name for name in expected if name not in text] == []
+    assert [path for path, heading in headings.items() if (heading in shown) != is_listed(path)] == []
     assert re.findall(r"model_config|Annotated|typing\.| at 0x", text) == []
 
 

@@ -3,8 +3,8 @@
 The pages are the same with every version of Python: annotations are shown as the source spells them, and
 defaults only if they are literals.
 
-Whatever these pages document is stable. tests/repository/test_stable_names.py lists it with the public
-functions of this module.
+The pages show only the names that promise.py calls stable or provisional. A *path* is the full name of such
+an object, as in "leadersim.protocol.Host".
 """
 
 from __future__ import annotations
@@ -15,6 +15,7 @@ import re
 import sys
 from collections import Counter
 from collections.abc import Callable, Iterator
+from dataclasses import is_dataclass
 from functools import cache, cached_property, partial
 from itertools import groupby
 from pathlib import Path
@@ -30,11 +31,13 @@ from analysis.verdict import HasVerdict
 from leadersim import config, variants
 from sim.faults import FAULTS
 from tools.documents.markdown import escape, fence, format_cell, make_anchor, name_part, start_table
+from tools.documents.promise import VARIANT_CLASSES, find_status, is_listed
 
 MODULES: list[ModuleType] = [leadersim, *(getattr(leadersim, name) for name in leadersim._SUBMODULES)]
 ACTIONS: dict[type, str] = {fault: action for action, fault in FAULTS.items()}
 WIDTH = 88
 """A longer signature gets a line for each parameter."""
+PROVISIONAL = "[provisional](../stability.md#provisional)"
 
 
 def list_pages() -> dict[str, Callable[[], Iterator[str]]]:
@@ -53,7 +56,9 @@ def name_page(module: ModuleType) -> str:
 def _describe_index() -> Iterator[str]:
     yield "# Python API\n"
     yield "Each public module has its own page. To run a scenario or a sweep, start with `leadersim`."
-    yield "[Analyse results in Jupyter](../guides/jupyter.md) walks through an example."
+    yield "[Analyse results in Jupyter](../guides/jupyter.md) walks through an example.\n"
+    yield "These pages show the [stable](stability.md) names, and the provisional ones, which are marked."
+    yield "Python's `help` describes further names, but any version may change those."
     yield start_table("module", "contents")
     for module in MODULES:
         summary = (module.__doc__ or "").partition("\n")[0]
@@ -61,12 +66,16 @@ def _describe_index() -> Iterator[str]:
 
 
 def _describe_module(module: ModuleType) -> Iterator[str]:
-    """Yield the documentation of a module and of every name in its `__all__`."""
+    """Yield the documentation of a module and of its listed names."""
     described = []
     linked = []
     for name in module.__all__:
+        path = f"{module.__name__}.{name}"
+        if not is_listed(path):
+            continue
         if link := link_keys(getattr(module, name)):
-            linked.append(f"| `{module.__name__}.{name}` | {link} |")
+            mark = f", {PROVISIONAL}" if find_status(path) == "provisional" else ""
+            linked.append(f"| `{path}` | {link}{mark} |")
         else:
             described.append(name)
 
@@ -110,13 +119,19 @@ def _link_names(module: ModuleType, names: list[str]) -> Iterator[str]:
 
 def _describe_object(module: ModuleType, name: str) -> Iterator[str]:
     value = getattr(module, name)
+    path = f"{module.__name__}.{name}"
+    if find_status(path) == "provisional":
+        yield f"This belongs to an add-on, and is {PROVISIONAL}.\n"
+    elif path.removeprefix("leadersim.") in VARIANT_CLASSES:
+        yield f"The methods and attributes of this class are {PROVISIONAL}.\n"
+
     if inspect.ismodule(value):
         yield from _describe_docstring(value.__doc__)
     elif inspect.isfunction(value):
         yield fence("python", _format_function(name, value, inspect.signature(value)))
         yield from _describe_docstring(value.__doc__)
     elif inspect.isclass(value) and value.__module__ != "builtins":
-        yield from _describe_class(name, value)
+        yield from _describe_class(path, value)
     else:
         yield from _describe_docstring(_read_variable_docstring(module.__name__, name))
 
@@ -141,22 +156,23 @@ class Member(NamedTuple):
     signature: inspect.Signature | None
 
 
-def _describe_class(name: str, cls: type) -> Iterator[str]:
-    yield fence("python", _format_constructor(name, cls))
-    yield from _describe_docstring(cls.__doc__)
+def _describe_class(path: str, cls: type) -> Iterator[str]:
+    name = path.rpartition(".")[2]
+    constructor = read_constructor(path, cls)
+    yield fence("python", _format_signature(f"class {name}", constructor) if constructor else f"class {name}")
+    yield from _describe_docstring(cls.__doc__, owner=path)
     for member in list_members(cls):
+        if not is_listed(f"{path}.{member.name}"):
+            continue
         yield f"\n### `{name}.{member.name}`\n"
         yield fence("python", member.code)
         yield from _describe_docstring(member.docstring)
 
 
-def _format_constructor(name: str, cls: type) -> str:
-    signature = read_constructor(cls)
-    return _format_signature(f"class {name}", signature) if signature else f"class {name}"
-
-
-def read_constructor(cls: type[object]) -> inspect.Signature | None:
+def read_constructor(path: str, cls: type[object]) -> inspect.Signature | None:
     """Return the arguments that the reference shows for a class, or None if it shows no constructor."""
+    if not is_listed(f"{path}.__init__"):
+        return None
     if issubclass(cls, BaseModel | dict):
         # A model is annotated with what it stores, such as an int, and not with what it takes, such as "5s".
         return inspect.Signature([inspect.Parameter("keys", inspect.Parameter.VAR_KEYWORD)])
@@ -164,11 +180,14 @@ def read_constructor(cls: type[object]) -> inspect.Signature | None:
         return None  # users subclass these classes, and leadersim creates the instances
     if not inspect.isfunction(cls.__init__) or cls.__init__.__module__ == "typing":
         return None
-    return _read_signature(cls.__init__, is_bound=True).replace(return_annotation=inspect.Signature.empty)
+    arguments = list(_read_signature(cls.__init__, is_bound=True).parameters.values())
+    if is_dataclass(cls):  # its arguments are its attributes
+        arguments = [each for each in arguments if is_listed(f"{path}.{each.name}")]
+    return inspect.Signature(arguments)
 
 
 def list_members(cls: type) -> list[Member]:
-    """Return the members that have a heading under a class, in the order of the page."""
+    """Return the members that can have a heading under a class, in the order of the page."""
     shows_inherited = cls is leadersim.Scenario or issubclass(cls, HasVerdict)
     owners = cls.__mro__ if shows_inherited else (cls,)
     members: dict[str, Member] = {}
@@ -292,8 +311,8 @@ def _format_default(value: object) -> str:
 # Docstrings ------------------------------------------------------------------------------------------
 
 
-def list_attributes(owner: type | ModuleType) -> Iterator[str]:
-    """Yield the names that the docstring of a class or module lists under `Attributes:`."""
+def list_attributes(owner: type) -> Iterator[str]:
+    """Yield the names that the docstring of a class lists under `Attributes:`."""
     for section in _parse_docstring(owner.__doc__):
         if isinstance(section, griffe.DocstringSectionAttributes):
             for attribute in section.value:
@@ -307,15 +326,17 @@ def _parse_docstring(text: str | None) -> list[griffe.DocstringSection]:
     return griffe.parse_google(griffe.Docstring(text), warnings=False)
 
 
-def _describe_docstring(text: str | None) -> Iterator[str]:
-    """Yield the sections of a docstring as Markdown."""
+def _describe_docstring(text: str | None, owner: str = "") -> Iterator[str]:
+    """Yield a docstring as Markdown. For that of a class, pass its path, to hide the unlisted attributes."""
     for section in _parse_docstring(text):
+        if owner and isinstance(section, griffe.DocstringSectionAttributes):
+            section.value = [each for each in section.value if is_listed(f"{owner}.{each.name}")]
         if isinstance(section, griffe.DocstringSectionText):
             yield from _describe_text(section.value)
         elif isinstance(section, griffe.DocstringSectionAdmonition):
             yield f"\n**{section.title}:**\n"
             yield from _describe_text(section.value.description)
-        else:
+        elif section.value:
             yield f"\n**{section.kind.value.capitalize()}:**\n"
             for entry in section.value:
                 name = getattr(entry, "name", entry.annotation)
