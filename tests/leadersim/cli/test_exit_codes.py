@@ -203,7 +203,7 @@ def test_problems_of_all_files_are_shown_and_nothing_runs(
     """One line each, as file:line:column, in the order of the files; the good file is not run."""
     install(monkeypatch, explode, [FakeScenario("b"), FakeScenario("a"), FakeScenario("good")])
 
-    def load(path: Path, *_: object, trusted: object) -> FakeScenario:
+    def load(path: Path, *_: object, protocol: object, trusted: object) -> FakeScenario:
         if "good" in path.name:
             return FakeScenario()
         raise ScenarioError([Problem(path.name, 2, 3, "faults.0", "is wrong")])

@@ -266,7 +266,7 @@ def test_dry_run_names_good_and_bad_files(monkeypatch: pytest.MonkeyPatch, capsy
     """The good on stdout, what is wrong with the bad on stderr, and 2."""
     install(monkeypatch, passing, [FakeScenario("good"), FakeScenario("bad")])
 
-    def load(path: Path, *_: object, trusted: object) -> FakeScenario:
+    def load(path: Path, *_: object, protocol: object, trusted: object) -> FakeScenario:
         if "bad" in path.name:
             raise ScenarioError([Problem(path.name, 2, 3, "faults.0", "is wrong")])
         return FakeScenario()
