@@ -38,7 +38,7 @@ def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> 
     Split brain without fencing is unsafe, so no configuration that has it is among these. If
     `others_failed`, the verdict has just referred to these as "the other runs".
     """
-    with_split_brain = sum(runs.runs_with("split_brain_time") for runs in passed)
+    with_split_brain = sum(runs.runs_with("split_brain_time") or 0 for runs in passed)
     with_rejections = sum(count_runs_with_rejections(runs) or 0 for runs in passed)
     is_one_run = sum(each.runs for each in passed) == 1
 

@@ -269,6 +269,7 @@ def test_all_forms_show_the_same_figures(line: str) -> None:
     if "text" not in document:  # as for one run
         document = document["summary"]
     card = re.sub("<details.*</details>", "", result._repr_html_(), flags=re.DOTALL)
+    card = re.sub('<div class="static-timeline">.*?</div>', "", card, flags=re.DOTALL)  # it is hidden
     whole = figures(
         render(result._answer(), OutputCapabilities(width=200))
     )  # with the optional columns of a comparison

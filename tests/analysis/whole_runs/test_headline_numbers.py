@@ -30,7 +30,7 @@ def sweep() -> leadersim.Sweep:
 
 
 def median(values: pd.Series[float]) -> float:
-    return values.quantile(0.5, interpolation="lower")
+    return float(values.quantile(0.5, interpolation="lower"))
 
 
 def test_the_row_of_a_configuration_sums_up_its_runs(sweep: leadersim.Sweep) -> None:
