@@ -3,6 +3,8 @@
 from __future__ import annotations
 
 import sysconfig
+from collections.abc import Iterator
+from contextlib import contextmanager
 from dataclasses import dataclass, field
 from pathlib import Path
 from types import FrameType
@@ -216,3 +218,17 @@ def format_place(frame: FrameType, line: int) -> str:
 def install_command(extra: str) -> str:
     """Return the command that installs an extra. It names a path, as leadersim is not on PyPI."""
     return f'pip install "PATH_OF_THE_CHECKOUT[{extra}]"'
+
+
+@contextmanager
+def needs_extra(extra: str, feature: str, library: str) -> Iterator[None]:
+    """Wrap the import of an optional library, so that a user who lacks it learns how to install it.
+
+    Raises:
+        UserError: The import failed. The message begins with `feature`, such as "reading HCL".
+    """
+    try:
+        yield
+    except ImportError as error:
+        command = install_command(extra)
+        raise UserError(f"{feature} needs {library}, which is not installed: {command}") from error

@@ -36,7 +36,7 @@ jobs:
         with: {persist-credentials: false}
       - uses: actions/setup-python@v5
         with: {python-version: "3.13"}
-      - run: python -m pip install --constraint constraints.txt --editable . pytest pytest-xdist hypothesis ipython matplotlib-inline
+      - run: python -m pip install --constraint constraints.txt --editable ".[check]" pytest pytest-xdist hypothesis ipython matplotlib-inline
       - run: leadersim run leader-crash --seeds 20
       - run: >-
           python -m pytest --numprocesses auto

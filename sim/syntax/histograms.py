@@ -12,6 +12,7 @@ from collections.abc import Mapping
 from pathlib import Path
 
 from protocols.api import MS, SECOND
+from sim.errors import needs_extra
 from sim.rng.distributions import Histogram
 from sim.syntax import quantities
 from sim.syntax.base import Context, collect_errors, nearest, reject_key
@@ -97,8 +98,14 @@ def find_bucket_lines(text: str) -> dict[str, list[str]]:
 
 
 def add_up_series(lines: list[str], name: str, path: Path | str) -> Buckets:
-    """Return the sum of the series in these samples of one histogram. Raise ValueError if they are broken."""
-    from prometheus_client.parser import text_string_to_metric_families  # imported late: few runs need it
+    """Return the sum of the series in these samples of one histogram.
+
+    Raises:
+        ValueError: The samples are broken.
+        UserError: The extra `check` is not installed.
+    """
+    with needs_extra("check", f"{path}: reading a histogram", "prometheus-client"):
+        from prometheus_client.parser import text_string_to_metric_families
 
     unit_ns = UNITS[name.rpartition("_")[2]]
     buckets: Buckets = {}

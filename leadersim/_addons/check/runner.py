@@ -18,13 +18,12 @@ from operator import methodcaller
 from pathlib import Path
 from typing import Any
 
-from platformdirs import user_cache_path
 from pydantic import TypeAdapter
 
 from leadersim._addons.check.battery import Limit, LimitSearch, TrialResult, Trials
 from leadersim._sweep.pools import Pool, pool_for
 from leadersim._sweep.worker import CODE
-from sim.errors import UserError
+from sim.errors import UserError, needs_extra
 from sim.untrusted.files import read_file, write_text
 
 Experiment = Trials | LimitSearch
@@ -47,6 +46,9 @@ def _digest(*parts: object) -> str:
 
 
 def _path(experiment: Experiment) -> Path:
+    with needs_extra("check", "checking a configuration", "platformdirs"):
+        from platformdirs import user_cache_path
+
     folder = os.environ.get("LEADERSIM_CACHE_DIR") or user_cache_path("leadersim")
     return Path(folder, CODE, f"{_digest(experiment, _versions())}.json")
 

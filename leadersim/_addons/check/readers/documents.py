@@ -16,6 +16,7 @@ from typing import Literal, NamedTuple, Protocol
 import yaml
 
 from leadersim._addons.check.election import Location
+from sim.errors import needs_extra
 from sim.interface import is_command_line
 
 DEPTH_MAX = 100
@@ -324,7 +325,8 @@ def _build_hcl(document: ConfigDocument) -> ConfigNode:
 
     Consul, Vault and Nomad read HCL 1, whose quoted keys and commas a parser of HCL 2 rejects.
     """
-    from hcl.lexer import Lexer  # imported late: few files need it
+    with needs_extra("check", f"{document.location}: reading HCL", "pyhcl"):
+        from hcl.lexer import Lexer
 
     lexer = Lexer()
     lexer.input(_VARIABLE.sub(UNKNOWN, "\n".join(document.lines)))
