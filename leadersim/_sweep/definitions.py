@@ -17,6 +17,8 @@ from types import CodeType, FunctionType, ModuleType
 
 import cloudpickle
 
+from analysis.result import Result
+from analysis.sweep import Sweep
 from protocols import registry
 
 MAIN = "__main__"
@@ -113,6 +115,12 @@ class _Describer(_Packer):
             return sorted(value, key=repr)
         if isinstance(value, CodeType):
             return [value.co_code, value.co_exceptiontable, *value.co_consts, *value.co_names]
+        # A function may compare with earlier results. Merely reading those fills their caches, which is no
+        # change. The digests identify their runs.
+        if isinstance(value, Sweep):
+            return [value.runs.to_csv()]
+        if isinstance(value, Result) and value.digest:
+            return [value.digest]
         return None
 
     def reducer_override(self, value: object) -> object:

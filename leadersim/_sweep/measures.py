@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import pickle
 from collections.abc import Callable, Collection, Mapping
+from functools import cached_property
 from hashlib import blake2b
 from numbers import Real
 
@@ -20,30 +21,45 @@ Measure = Callable[[Result], float | None]
 class Measures:
     """The user's functions of a run. Lambdas and the functions of a notebook reach the workers by value.
 
+    `fingerprints` and `imports` pickle the functions, and raise UserError if that fails. Only a sweep that is
+    saved or has workers may ask for them, so that any other can use something like a database connection.
+
     Attributes:
         functions: The functions, by the name of their column.
-        fingerprints: A hash of each function. They must not change before a sweep is resumed.
-        imports: The user's modules that they need, in the form `module:Attribute` that `UserCode` looks for.
-
-    Raises:
-        UserError: A function uses something that cannot be pickled.
     """
 
     def __init__(self, functions: Mapping[str, Measure]) -> None:
         self.functions = dict(functions)
-        self.fingerprints: dict[str, str] = {}
+
+    @property
+    def fingerprints(self) -> dict[str, str]:
+        """A hash of each function. They must not change before a sweep is resumed."""
+        return {name: fingerprint for name, (fingerprint, _) in self._descriptions.items()}
+
+    @property
+    def imports(self) -> list[str]:
+        """The user's modules that they need, in the form `module:Attribute` that `UserCode` looks for."""
         modules: set[str] = set()
-        for name, function in functions.items():
+        for _, used in self._descriptions.values():
+            modules |= used
+        return [f"{module}:__name__" for module in sorted(modules) if is_user_module(module)]
+
+    @cached_property
+    def _descriptions(self) -> dict[str, tuple[str, set[str]]]:
+        """The hash of each function, and the modules that it uses."""
+        descriptions = {}
+        for name, function in self.functions.items():
             try:
                 description, used = definitions.describe_value(function)
             except Exception as error:  # pickling may raise anything
                 raise UserError(
-                    f"the measure {name} uses a value that cannot be sent to worker processes "
-                    f"({one_line(error)}); create that value inside the function"
+                    f"the measure {name} uses a value that cannot be pickled ({one_line(error)}). A measure "
+                    "is pickled to send it to worker processes, and with `out` to notice if it changes "
+                    "before the sweep is resumed. Create that value inside the function, or sweep without "
+                    "`jobs`, `scheduler` and `out`, and call `save` on the result"
                 ) from None
-            self.fingerprints[name] = blake2b(description, digest_size=8).hexdigest()
-            modules |= used
-        self.imports = [f"{module}:__name__" for module in sorted(modules) if is_user_module(module)]
+            descriptions[name] = (blake2b(description, digest_size=8).hexdigest(), used)
+        return descriptions
 
     def __getstate__(self) -> bytes:
         return definitions.pack_value(vars(self))

@@ -151,7 +151,7 @@ LOCK = threading.Lock()
         ({"mine": 3}, "expected a function"),
         (len, "expected a mapping from column names"),
         ({f"m{number}": len for number in range(101)}, "more than the limit of 100"),
-        ({"mine": lambda result: LOCK.locked()}, "cannot be sent to worker processes"),
+        ({"mine": lambda result: LOCK.locked()}, "cannot be pickled"),
     ],
 )
 def test_invalid_measures_are_refused_before_any_run(measure: Any, complaint: str, tmp_path: Path) -> None:
@@ -159,6 +159,30 @@ def test_invalid_measures_are_refused_before_any_run(measure: Any, complaint: st
         sweep(measure, vary={"timeout": [0.1, 0.2]}, out=tmp_path / "out")
 
     assert not (tmp_path / "out").exists()
+
+
+def test_a_measure_is_pickled_for_workers_but_not_for_the_calling_process() -> None:
+    measure = {"mine": lambda result: LOCK.locked()}
+
+    assert sweep(measure).runs["mine"].tolist() == [0, 0]
+    with pytest.raises(UserError, match="the measure mine uses a value that cannot be pickled"):
+        sweep(measure, jobs=2)
+
+
+@pytest.mark.parametrize(
+    "simulate", [lambda seed: sweep(None, seeds=[seed]), lambda seed: leadersim.run(BASE, seed=seed)]
+)
+def test_reading_a_baseline_does_not_change_a_measure_but_replacing_it_does(
+    simulate: Callable[[int], leadersim.Sweep | leadersim.Result], tmp_path: Path
+) -> None:
+    baseline = simulate(1)
+    measure = {"mine": lambda result: len(baseline.outages)}
+    sweep(measure, out=tmp_path)
+
+    assert len(sweep(measure, out=tmp_path, resume=True).runs) == 2
+    baseline = simulate(2)
+    with pytest.raises(UserError, match="the measure mine was added, removed or changed"):
+        sweep(measure, out=tmp_path, resume=True)
 
 
 def test_a_sweep_is_resumed_only_with_the_same_functions(tmp_path: Path) -> None:
