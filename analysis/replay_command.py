@@ -5,15 +5,15 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sim.shell import path_argument, quoted
+from sim.shell import find_modules, path_argument, quoted, split_words
 
 
 @dataclass(frozen=True, slots=True)
 class ReplayCommand:
     """The arguments that select a scenario on the command line.
 
-    Saved results store these fields instead of a command line. Whoever edits such a file can change which
-    scenario is run, but cannot name another program or option.
+    Saved results store these fields, except for `trust`, instead of a command line. Whoever edits such a file
+    can change which scenario is run, but cannot name another program or option.
 
     Attributes:
         source: The path of a file, or the name of an example.
@@ -44,6 +44,15 @@ class ReplayCommand:
             arguments.append("--trust")
         return quoted([*arguments, *options])
 
+    @property
+    def modules(self) -> frozenset[str]:
+        """The modules that the command imports even without `--trust`, because its options name them."""
+        return find_modules(split_words([self.protocol, *self.overrides]))
+
+    def as_dict(self) -> dict[str, object]:
+        """Return what a saved result stores. Only the user may decide to trust a scenario, and no file."""
+        return {"source": self.source, "protocol": self.protocol, "overrides": list(self.overrides)}
+
 
 def read_command(saved: object) -> ReplayCommand | None:
     """Return the command whose fields were saved as JSON, or raise ValueError if they are invalid."""
@@ -54,7 +63,6 @@ def read_command(saved: object) -> ReplayCommand | None:
             "source": str(source),
             "protocol": str(protocol),
             "overrides": list(overrides),
-            "trust": bool(trust),
         } if all(isinstance(override, str) for override in overrides):
-            return ReplayCommand(source, protocol, tuple(overrides), trust)
+            return ReplayCommand(source, protocol, tuple(overrides))
     raise ValueError("invalid replay command")

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, Any
 import pytest
 
 from leadersim._run.current_test import RunningTest, current_test
-from sim.shell import quoted
+from sim.shell import find_modules, quoted, split_words
 
 if TYPE_CHECKING:
     from analysis.render import Answer
@@ -163,8 +163,6 @@ def render_report(answer: Answer) -> str:
 
 def _add_python_path(command: str) -> str:
     """Let a command that imports the user's code find it where pytest does, as in `src` or `tests`."""
-    from sim.syntax.trust import find_modules, split_words
-
     test = current_test.get()
     words = split_words([command])
     if test is None or not ("--trust" in words or find_modules(words)):

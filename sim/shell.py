@@ -16,6 +16,8 @@ from sim.escaping import escape
 
 _LOOKS_LIKE_NO_FILE = re.compile(r"[-~]|[^/]*:")
 """The start of an option, of a home directory, or of `module:Attribute`."""
+_BETWEEN_WORDS = re.compile(r"""[\s=,'"\[\]{}]+""")
+_TARGET = re.compile(r"([\w.-]+):\w+")
 
 
 def quoted(arguments: Iterable[str]) -> str:
@@ -59,3 +61,21 @@ def _quote_for_cmd(argument: str) -> str:
     # halves the backslashes that precede a quote.
     text = re.sub(r'(\\+)(?="|$)', r"\1\1", escape(argument))
     return '"' + text.replace('"', '""') + '"'
+
+
+def split_words(arguments: Iterable[str]) -> frozenset[str]:
+    """Split arguments such as `path=value` into words, which include any module and file names.
+
+    >>> sorted(split_words(["faults.0.name=mine:Flood", "disk.fsync={empirical: /tmp/a.csv}"]))
+    ['/tmp/a.csv', 'disk.fsync', 'empirical:', 'faults.0.name', 'mine:Flood']
+    """
+    return frozenset(word for argument in arguments for word in _BETWEEN_WORDS.split(argument) if word)
+
+
+def find_modules(named: Iterable[str]) -> frozenset[str]:
+    r"""Return the module names of the words that have the form `module:Attribute`.
+
+    >>> find_modules(["mine:SPEC", r"C:\data\fsync.csv", "https://example.org"])
+    frozenset({'mine'})
+    """
+    return frozenset(match[1] for match in map(_TARGET.fullmatch, named) if match)

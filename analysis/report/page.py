@@ -70,12 +70,18 @@ def report(source: Source, comparison_svg: bytes | None = None, is_saved: bool =
 
 def note_saved(answer: Answer, sweep: Sweep) -> Answer:
     """Add a note that a replay may differ from saved results. A report does not read the scenario file."""
-    if not any(summary._command for summary in sweep._summaries):
+    commands = [summary._command for summary in sweep._summaries if summary._command]
+    if not commands:
         return answer
     text = (
         "This report shows saved results. A replay command runs the scenario file as it is now, "
         "so its result can differ if the file has changed."
     )
+    if any(command.modules for command in commands):
+        text += (
+            " A command that names a module, in the form module:NAME, imports Python code. "
+            "Run it only if you trust these results and the files in your working directory."
+        )
     return replace(answer, steps=[*answer.steps, NextStep("note", text)])
 
 

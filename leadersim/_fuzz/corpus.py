@@ -34,9 +34,10 @@ from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
 from sim.scenario.loading import build, find, library, read_document
 from sim.scenario.model import VERSION, write_warm_up
+from sim.shell import find_modules
 from sim.steps.file import COUNTEREXAMPLE, find_defaults, has_steps
 from sim.syntax.python_values import leaves, of_mapping
-from sim.syntax.trust import Trust, Trusted, find_modules
+from sim.syntax.trust import Trust, Trusted
 from sim.syntax.yaml_document import to_yaml
 from sim.untrusted.file_kinds import FileKind, detect_file_kind
 from sim.untrusted.files import entries, write_text

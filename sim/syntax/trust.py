@@ -6,38 +6,16 @@ They ensure that a scenario in a pull request cannot run code on the machine tha
 from __future__ import annotations
 
 import os
-import re
-from collections.abc import Collection, Iterable
+from collections.abc import Collection
 from dataclasses import dataclass, field
 from pathlib import Path
 
 from sim.interface import Argument
+from sim.shell import find_modules
 from sim.untrusted.files import is_below, resolve
 
 Trusted = bool | Collection[str]
 """Whether a scenario is trusted, or the modules (as `mine:SPEC`) and files that it may use."""
-
-
-_BETWEEN_WORDS = re.compile(r"""[\s=,'"\[\]{}]+""")
-_TARGET = re.compile(r"([\w.-]+):\w+")
-
-
-def split_words(arguments: Iterable[str]) -> frozenset[str]:
-    """Split arguments such as `path=value` into words, which include any module and file names.
-
-    >>> sorted(split_words(["faults.0.name=mine:Flood", "disk.fsync={empirical: /tmp/a.csv}"]))
-    ['/tmp/a.csv', 'disk.fsync', 'empirical:', 'faults.0.name', 'mine:Flood']
-    """
-    return frozenset(word for argument in arguments for word in _BETWEEN_WORDS.split(argument) if word)
-
-
-def find_modules(named: Iterable[str]) -> frozenset[str]:
-    r"""Return the module names of the words that have the form `module:Attribute`.
-
-    >>> find_modules(["mine:SPEC", r"C:\data\fsync.csv", "https://example.org"])
-    frozenset({'mine'})
-    """
-    return frozenset(match[1] for match in map(_TARGET.fullmatch, named) if match)
 
 
 @dataclass(slots=True)

@@ -132,7 +132,7 @@ def fuzz(
     from leadersim._fuzz.fuzzer import fuzz_target, make_campaign
     from leadersim._fuzz.search import SearchLimits, first_case
     from leadersim.errors import SweepLost
-    from sim.syntax.trust import find_modules
+    from sim.shell import find_modules
 
     find_modules_here(None if trust else find_modules([protocol]))
     target = fuzz_target(protocol, keep, ignore, lose_state)

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import sys
@@ -10,7 +11,7 @@ from pathlib import Path
 
 import pytest
 
-from leadersim import run
+from leadersim import read, report, run, sweep
 from leadersim._cli import status
 from leadersim._run.loading import from_dict, load, loads
 from sim.errors import ScenarioError
@@ -112,6 +113,40 @@ def test_python_callers_are_trusted_unless_they_say_no(folder: Path, monkeypatch
     assert "trap" not in sys.modules
     assert load(file, trusted=["trap:SPEC"]).needs_trust is False
     assert run(file).replay == "leadersim run x.yaml --seed 1 --trust"
+
+
+@pytest.mark.parametrize("file", ["result.json", "sweep.json"])
+def test_a_saved_result_cannot_add_trust_to_a_command(file: str) -> None:
+    scenario = written(RAFT + "preconditions: [leader_changes >= 99]\n")
+    if file == "result.json":
+        run(scenario).write("out")
+    else:
+        sweep(scenario, seeds=2, jobs=1, out="out")
+    path = Path("out", file)
+    saved = json.loads(path.read_text())
+    for described in saved.get("configurations", [saved]):
+        described["replay"]["trust"] = True
+    path.write_text(json.dumps(saved))
+
+    shown = json.dumps(read("out").as_dict())
+
+    assert "leadersim run x.yaml" in shown
+    assert "--trust" not in shown
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("edit", "warns"),
+    [({}, False), ({"protocol": "trap:SPEC"}, True), ({"overrides": ["title=trap:SPEC"]}, True)],
+)
+def test_a_report_warns_if_a_saved_command_names_a_module(edit: dict[str, object], warns: bool) -> None:
+    run(written(RAFT)).write("out")
+    path = Path("out/result.json")
+    saved = json.loads(path.read_text())
+    saved["replay"] |= edit
+    path.write_text(json.dumps(saved))
+
+    assert ("imports Python code" in report("out")) == warns
 
 
 # Files ------------------------------------------------------------------------------------------
