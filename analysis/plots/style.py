@@ -69,6 +69,9 @@ STYLE: Any = {
     "hatch.linewidth": 0.6,
     "legend.frameon": False,
     "legend.fontsize": "small",
+    # TrueType, because many publishers reject matplotlib's default, Type 3 fonts.
+    "pdf.fonttype": 42,
+    "ps.fonttype": 42,
     "svg.fonttype": "none",
     "svg.hashsalt": "leadersim",
 }
@@ -147,6 +150,9 @@ def _is_inline() -> bool:
 
 def save(ax: Axes, path: str | PathLike[str] | IO[bytes], kind: str | None = None) -> None:
     """Write the figure of a plot to a file. A PNG or SVG of the same plot always has the same bytes.
+
+    A PDF has TrueType fonts, as many publishers require. matplotlib's own `savefig` uses Type 3 fonts, unless
+    you set `pdf.fonttype` to 42.
 
     Args:
         ax: The axes that a plot function returned.

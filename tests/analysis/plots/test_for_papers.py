@@ -234,3 +234,11 @@ def test_the_users_labels_replace_ours_and_parse_mathematics() -> None:
 
     assert all(label.get_parse_math() for label in labels)
     assert not any("seed" in text.get_text() for text in ax.findobj(Text))
+
+
+def test_a_pdf_has_truetype_fonts() -> None:
+    file = BytesIO()
+    plots.save(Figure(figsize=(1, 1)).add_subplot(), file, kind="pdf")
+
+    assert b"/CIDFontType2" in file.getvalue()  # what PDF calls an embedded TrueType font
+    assert b"/Type3" not in file.getvalue()
