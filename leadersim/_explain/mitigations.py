@@ -395,12 +395,12 @@ def _find_allowed_multiples(scenario: Scenario, timeouts: Sequence[Field[Any]]) 
 
 def _measure_fault_ns(fault: Fault, scenario: Scenario) -> int:
     """Return how long a fault lasts, by its `for` or until the next `heal`, or 0 if that is not known."""
-    if fault.duration_ns or fault.category != "partition" or not isinstance(fault.at, int):
+    if fault.duration_ns or fault.category != "partition" or fault.fixed_at is None:
         return _longest_ns(fault.duration_ns)
     lengths_ns = []
     for later in scenario.faults:
-        if later.category == "heal" and isinstance(later.at, int) and later.at > fault.at:
-            lengths_ns.append(later.at - fault.at)
+        if later.category == "heal" and later.fixed_at is not None and later.fixed_at > fault.fixed_at:
+            lengths_ns.append(later.fixed_at - fault.fixed_at)
     return min(lengths_ns, default=0)
 
 

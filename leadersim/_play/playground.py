@@ -502,7 +502,7 @@ def _targeting(kind: str, before: Any, who: list[str]) -> dict[str, Any]:
 
 def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:
     """Return a fault of the file in the page's format. Values that the page cannot express are null."""
-    moves = fault.at is not None
+    moves = fault.at is not None and fault.every is None
     length = fault.duration_ns
     return {
         "of": index,

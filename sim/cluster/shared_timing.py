@@ -42,24 +42,29 @@ def find_shared_timing(topology: Topology) -> Iterator[SharedTiming]:
 
     fixed: dict[str, Fault] = {}
     for name, fault in zip(topology.start_record.faults, scenario.faults, strict=True):
-        is_part_of_start = fault.at == 0 and scenario.warm_up == 0
+        is_part_of_start = fault.fixed_at == 0 and scenario.warm_up == 0
         if _has_fixed_time(fault, cycle_ns) and not is_part_of_start:
             fixed[name] = fault
     first_ns = min((fault.first_time[1] for fault in fixed.values()), default=0)
 
     for name, fault in fixed.items():
-        is_first = fault.at is not None and fault.first_time[1] == first_ns
+        is_first = _occurs_once(fault) and fault.first_time[1] == first_ns
         is_varied = is_first and has_random_start
         if not is_varied and not _is_repair(fault):
             yield SharedTiming(name, _advise(scenario, fault, cycle_ns))
 
 
+def _occurs_once(fault: Fault) -> bool:
+    return fault.at is not None and fault.every is None
+
+
 def _has_fixed_time(fault: Fault, cycle_ns: int) -> bool:
     """Return whether the start of a fault varies by less than one cycle."""
-    if isinstance(fault.at, TimeRange):
-        return fault.at.latest - fault.at.earliest < cycle_ns
-    if fault.at is not None:
+    if fault.fixed_at is not None:
         return True
+    # A range does not help a periodic fault, whose later occurrences follow the first at fixed intervals.
+    if isinstance(fault.at, TimeRange) and fault.every is None:
+        return fault.at.latest - fault.at.earliest < cycle_ns
     # A fault with `when` and no delay is meant to hit one particular moment.
     has_schedule = fault.every is not None or bool(fault.delay)
     return has_schedule and (fault.jitter or 0) < _choose_jitter_ns(fault, cycle_ns)
@@ -81,7 +86,7 @@ def _is_repair(fault: Fault) -> bool:
 
 def _advise(scenario: Scenario, fault: Fault, cycle_ns: int) -> str:
     """Return the setting that varies a fault over one cycle, and what else must change to make room."""
-    if fault.at is None:
+    if fault.at is None or fault.every is not None:
         return f"`jitter: {_write_seconds(_choose_jitter_ns(fault, cycle_ns))}`"
     earliest_ns = fault.at.earliest if isinstance(fault.at, TimeRange) else fault.at
     latest_ns = earliest_ns + cycle_ns

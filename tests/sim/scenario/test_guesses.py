@@ -49,7 +49,7 @@ GUESSES = {
     "- {at: 2s, type: crash, target: leader}": "- {at: 2s, crash: leader}",
     "- {time: 2s, kill: follower, duration: 1s}": "- {at: 2s, crash: follower, for: 1s}",
     "- {at: 2s, crash: random, restart: 1s}": "- {at: 2s, crash: random, for: 1s}",
-    "- {at: 2s, every: 5s, pause: n1, for: 1s}": "- {first: 2s, every: 5s, pause: n1, for: 1s}",
+    "- {from: 2s, every: 5s, pause: n1, for: 1s}": "- {first: 2s, every: 5s, pause: n1, for: 1s}",
     "- {from: 2s, until: 7s, partition: leader}": "- {at: 2s, partition: [leader, others], for: 5s}",
     "- {at: 2s, partition: halves}": "- {at: 2s, partition: [minority, others]}",
     "disk: {stalls: {every: 5s, for: 1s}}": "disk: {stalls: {every: 5s, length: 1s}}",

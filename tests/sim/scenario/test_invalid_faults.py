@@ -55,6 +55,10 @@ from tests.sim.scenario.small_faults import SMALL, faults, wrong
         ),
         ("every: 30s, crash: n1", "faults.0.every: the fault would never occur"),
         ("every: 5s, first: 31s, crash: n1", "faults.0.first: found 31s, expected a time before 30s"),
+        ("every: 5s, at: 31s, crash: n1", "faults.0.at: found 31s, expected a time before 30s"),
+        ("every: 5s, at: 1s, first: 1s, crash: n1", "faults.0.first: found 'at' and 'first'"),
+        ("every: 5s, at: 1s..9s, until: 8s, crash: n1", "faults.0.until: found a time that is not after"),
+        ("every: 20us, at: 0s..29s, crash: n1", "faults.0.every: found 1,500,000 faults"),
         ("rate: 1/s, from: 40s, crash: n1", "faults.0.from: found 40s, expected a time before 30s"),
         (
             "every: 5s, until: 5s, crash: n1",

@@ -55,7 +55,7 @@ nodes: {service_time: 20us}
 liveness: {heal_at: 9min, within: 10s}
 faults:
   - {at: 1s, power_off: [n1, n2], restart_after: 5s, description: power}
-  - {every: 30s, first: 5s, until: 60s, jitter: 1s, pause: leader, for: 2s}
+  - {every: 30s, at: 5s, until: 60s, jitter: 1s, pause: leader, for: 2s}
   - {rate: 6/min, from: 10s, until: 8min, slow: a follower, factor: 10x, for: 5s}
   - {when: {event: leader_elected, node: contenders, term: ">= 3"}, delay: 5ms, times: 3, crash: that node}
   - {when: {event: saving, node: leader, record: hard_state}, crash: that node, restart_after: 10ms}
@@ -141,7 +141,8 @@ def test_every_shipped_scenario_is_valid_for_the_schema() -> None:
         ("tie_break: seeded", "tie_break: random", "tie_break"),
         ("duplicate: 1%", "duplicate: 0.01", "network.duplicate"),
         ("length: 200ms", "length: {unifrm: [1us, 2us]}", "disk.stalls.length"),
-        ("- {at: 190s, heal: all}", "- {at: 190s, every: 5s, heal: all}", "faults.18"),
+        ("- {at: 190s, heal: all}", "- {at: 190s, rate: 5/h, heal: all}", "faults.18"),
+        ("- {at: 190s, heal: all}", "- {at: 190s, first: 9s, every: 5s, heal: all}", "faults.18"),
         ("- {at: 190s, heal: all}", "- {at: 190s}", "faults.18"),
         ("- {at: 190s, heal: all}", "- {at: 190s, crash: a folower}", "faults.18"),
         ("- {at: 190s, heal: all}", "- {at: 190s, crash: n1, times: 3}", "faults.18"),
