@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 import json
+import sys
 from dataclasses import dataclass
 from pathlib import Path
 
@@ -304,3 +305,17 @@ def test_main_settings_start_with_the_lease_and_omit_what_has_no_effect(capsys: 
 def test_another_release_is_not_suggested(capsys: Capture) -> None:
     status(["show", "curator-5.5"])
     assert "curator-5" not in capsys.readouterr().err
+
+
+def test_a_protocol_in_the_working_directory_is_shown_by_its_module(
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: Capture
+) -> None:
+    module = tmp_path.name
+    (tmp_path / f"{module}.py").write_text(f"from {__name__} import TOY as SPEC")
+    monkeypatch.chdir(tmp_path)
+    monkeypatch.setattr("sys.path", [*sys.path])
+
+    assert status(["show", f"{module}:SPEC"]) == 0
+    assert "eager" in capsys.readouterr().out
+    assert status(["show", f"{module}:MISSING"]) == 2
+    assert "MISSING" in capsys.readouterr().err
