@@ -35,7 +35,7 @@ Steps = Generator[Event, Any, Any]
 INSTANT_MAX = 1_000_000
 """The number of events at one instant that is treated as a busy loop."""
 SHORTEST_TIMEOUT_NS = 1000
-"""`Kernel.timeout` refuses a shorter delay, unless it is 0. Its author has almost surely meant seconds."""
+"""A user's code may not wait for a shorter delay, other than 0. Its author has probably meant seconds."""
 LONG_AGO_NS = -(1 << 62)
 """A time before any run. Neither 0 nor -1 is one, because a warm-up takes place at negative times."""
 KEY_SPACE = 1 << 61
@@ -96,14 +96,7 @@ class Kernel(Environment):
         Raises:
             UserError: The delay is positive, but less than a microsecond.
         """
-        if type(delay) is int and 0 < delay < SHORTEST_TIMEOUT_NS:
-            caller, _ = extract_stack(limit=2)  # a UserError is shown without a traceback
-            raise UserError(
-                f"{caller.filename}:{caller.lineno}: env.timeout({delay}) would wait for only {delay} ns, "
-                f"because simulated time is counted in nanoseconds. To wait for {delay} s, write "
-                f"env.timeout({delay} * SECOND). You can import SECOND and MS from leadersim.protocol. If "
-                "the delay is random or computed, and may really be this short, use env.wait(delay) instead."
-            )
+        refuse_tiny_delay(delay, "env.timeout", instead="env.wait")
         return Timeout(self, delay, value)
 
     def wait(self, delay_ns: int) -> Timeout:
@@ -283,3 +276,18 @@ def seeded_keys(counter: Callable[[], int]) -> Callable[[], int]:
         return mixed ^ (mixed >> 31)
 
     return next_key
+
+
+def refuse_tiny_delay(delay: int, method: str, instead: str) -> None:
+    """Raise UserError if the user has passed seconds to a `method` that takes nanoseconds.
+
+    That method must call this function directly. `instead` names the one that accepts any delay.
+    """
+    if type(delay) is int and 0 < delay < SHORTEST_TIMEOUT_NS:
+        caller, _, _ = extract_stack(limit=3)  # a UserError is shown without a traceback
+        raise UserError(
+            f"{caller.filename}:{caller.lineno}: {method}({delay}) would wait for only {delay} ns, "
+            f"because simulated time is counted in nanoseconds. To wait for {delay} s, write "
+            f"{method}({delay} * SECOND). You can import SECOND and MS from leadersim.protocol. If "
+            f"the delay is random or computed, and may really be this short, use {instead}(delay) instead."
+        )

@@ -15,7 +15,7 @@ from typing import TYPE_CHECKING, TypeVar
 
 from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, parameter
 from protocols.common.callbacks import check_generator
-from sim.engine.kernel import LONG_AGO_NS, Event, Steps
+from sim.engine.kernel import LONG_AGO_NS, Event, Steps, refuse_tiny_delay
 from sim.errors import UserError
 from sim.rng.distributions import Constant, Exponential
 from sim.rng.sampling import Sampler
@@ -439,6 +439,22 @@ class Client(RetryingClient):
 
     def sleep(self, duration_ns: int) -> Event:
         """Wait on the client's own clock. Only one sleep can be pending at a time.
+
+        Args:
+            duration_ns: The duration in nanoseconds.
+
+        Returns:
+            An event to yield.
+
+        Raises:
+            UserError: The duration is positive, but less than a microsecond, so it was probably meant in
+                seconds. Use `wait` for a random duration, which can be that short by chance.
+        """
+        refuse_tiny_delay(duration_ns, "client.sleep", instead="client.wait")
+        return self.wait(duration_ns)
+
+    def wait(self, duration_ns: int) -> Event:
+        """Wait as `sleep` does, but accept any duration. Use this for one that is random or computed.
 
         Args:
             duration_ns: The duration in nanoseconds.

@@ -2,16 +2,18 @@
 
 from __future__ import annotations
 
-from dataclasses import replace
+from dataclasses import dataclass, replace
 from typing import Any
 
 import pytest
 
-from leadersim import run
-from protocols.api import MS, Refused, Reply, Request
+from leadersim import Result, run
+from protocols.api import MS, Refused, Reply, Request, parameter
 from sim.cluster.cluster import Cluster
+from sim.engine.kernel import Steps
+from sim.errors import UserError
 from sim.trace.records import Operation
-from sim.workloads.client import SERIALS, Client
+from sim.workloads.client import SERIALS, Client, workload
 from sim.workloads.database_primary import Parameters, check
 from tests.support.faults import at, scenario, world
 
@@ -323,3 +325,27 @@ def test_a_refusal_is_certain_only_without_duplicates(duplicate: str, certain: b
         }
     )
     assert (result.tally.fail > 0) == certain
+
+
+@dataclass(frozen=True)
+class Napping:
+    sleeps: bool = parameter(True, "flag", "Whether to call `sleep` instead of `wait`.")
+
+
+def nap(client: Client, parameters: Napping) -> Steps:
+    yield client.sleep(2) if parameters.sleeps else client.wait(2)
+    yield client.execute("put", "key", 1)
+
+
+NAP = workload(nap, Napping)
+
+
+def test_sleep_refuses_seconds_but_wait_accepts_any_delay() -> None:
+    def run_with(sleeps: bool) -> Result:
+        return run(
+            {"protocol": "raft", "duration": "2s", "workload": {"name": f"{__name__}:NAP", "sleeps": sleeps}}
+        )
+
+    assert len(run_with(sleeps=False).operations) > 0
+    with pytest.raises(UserError, match=r"test_client.py:\d+: client.sleep\(2\) would wait for only 2 ns"):
+        run_with(sleeps=True)
