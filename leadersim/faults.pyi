@@ -97,9 +97,9 @@ class Campaign(_Campaign):
 
         Args:
             campaign: nodes that start an election
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -117,9 +117,9 @@ class DeleteLock(_DeleteLock):
 
         Args:
             delete_lock: contenders whose lock, or place in the queue, is deleted
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -138,9 +138,9 @@ class Members(_Members):
 
         Args:
             members: the members to add, promote or remove
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -158,9 +158,9 @@ class Transfer(_Transfer):
 
         Args:
             transfer: the node that gives up its leadership: `leader`, or `service leader` for the leader of the servers
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -179,9 +179,9 @@ class ClockFault(_ClockFault):
 
         Args:
             clock: the nodes and the kind of fault
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -200,9 +200,9 @@ class DiskFault(_DiskFault):
 
         Args:
             disk: the nodes and the kind of fault
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -221,9 +221,9 @@ class Drift(_Drift):
 
         Args:
             drift: how fast or slow the clocks run; with `node`, 5% is fast and -5% is slow
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -243,9 +243,9 @@ class Bridge(_Bridge):
 
         Args:
             bridge: nodes that reach both halves
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -265,9 +265,9 @@ class Cut(_Cut):
 
         Args:
             cut: the links to cut
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -287,9 +287,9 @@ class Degrade(_Degrade):
 
         Args:
             degrade: the links and their new properties
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -308,9 +308,9 @@ class Flap(_Flap):
 
         Args:
             flap: the links that flap, and how long they work and are cut each time
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -330,9 +330,9 @@ class Heal(_Heal):
 
         Args:
             heal: always all, since faults cannot be healed one by one
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -350,9 +350,9 @@ class Isolate(_Isolate):
 
         Args:
             isolate: nodes that are isolated
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -374,9 +374,9 @@ class Latency(_Latency):
 
         Args:
             latency: the one-way latency, which replaces the usual one
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -396,9 +396,9 @@ class Loss(_Loss):
 
         Args:
             loss: fraction of messages that are lost, or `burst` to lose several in a row
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -418,9 +418,9 @@ class Partition(_Partition):
 
         Args:
             partition: the groups, such as [leader, others]
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -440,9 +440,9 @@ class ResetConnections(_ResetConnections):
 
         Args:
             reset_connections: nodes whose connections are reset
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -461,9 +461,9 @@ class Ring(_Ring):
 
         Args:
             ring: always true, since this fault has no targets
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -483,9 +483,9 @@ class Crash(_Crash):
 
         Args:
             crash: nodes whose process is killed
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -505,9 +505,9 @@ class Freeze(_Freeze):
 
         Args:
             freeze: nodes whose machine is frozen
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -526,9 +526,9 @@ class Pause(_Pause):
 
         Args:
             pause: nodes whose process is paused
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -548,9 +548,9 @@ class PowerOff(_PowerOff):
 
         Args:
             power_off: nodes whose machine dies
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -569,9 +569,9 @@ class Restart(_Restart):
 
         Args:
             restart: nodes whose process is restarted
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -589,9 +589,9 @@ class Slow(_Slow):
 
         Args:
             slow: nodes that are slowed down
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -611,9 +611,9 @@ class Stop(_Stop):
 
         Args:
             stop: nodes whose process is stopped
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -634,9 +634,9 @@ class Wipe(_Wipe):
 
         Args:
             wipe: nodes that lose their disk
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
@@ -655,9 +655,9 @@ class Lose(_Lose):
 
         Args:
             lose: what is lost: the request before it reaches the server (request), or the reply after the server has executed the request (reply)
-            at: inject the fault once, at this time; with a range such as 20s..25s, each run picks a random time in it
+            at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
-            first: with `every`: the time of the first occurrence (default: one interval after the start)
+            first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)
             jitter: with `every` or `when`: the maximum random delay of each occurrence
             rate: inject the fault at random times, at this mean rate (a Poisson process)
             from_: with `rate`: the earliest time at which the fault may occur (default 0s)
