@@ -346,6 +346,6 @@ def test_sleep_refuses_seconds_but_wait_accepts_any_delay() -> None:
             {"protocol": "raft", "duration": "2s", "workload": {"name": f"{__name__}:NAP", "sleeps": sleeps}}
         )
 
-    assert len(run_with(sleeps=False).operations) > 0
+    assert run_with(sleeps=False).metrics["operations.ok"]
     with pytest.raises(UserError, match=r"test_client.py:\d+: client.sleep\(2\) would wait for only 2 ns"):
         run_with(sleeps=True)
