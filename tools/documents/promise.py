@@ -70,7 +70,7 @@ STABLE = {
     "protocol.Sleep": "__init__ ns",
     "protocol.Contender": "__init__ replies run call next_request hold rest keep renew release resign "
     "give_up start leads term wait_for_poll",
-    "protocol.Client": "execute sleep random",
+    "protocol.Client": "execute sleep wait random",
     "testing": "RecordingHost RecordingTimer Saved Sent TimerSet",
     "testing.RecordingHost": "__init__ take now_ns timers",
     "testing.RecordingTimer": "fire",
