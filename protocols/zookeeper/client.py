@@ -2,6 +2,9 @@
 
 Like a real client, it can detect on its own only that it is disconnected or reconnected. It learns that its
 session has expired only from a server. Curator is an exception: it gives its session up by itself.
+
+The Java client sleeps after closing a socket, and only then tells the application. A leader that resumes
+from a long pause therefore keeps leading for 100 ms, or for 200 ms with Curator. kazoo has no such delay.
 """
 
 from __future__ import annotations
@@ -26,7 +29,7 @@ from protocols.zookeeper.messages import (
     WatchedEvent,
     watch_left_by,
 )
-from protocols.zookeeper.parameters import ZooKeeperParameters
+from protocols.zookeeper.parameters import SOCKET_CLEANUP_NS, ZooKeeperParameters
 
 DISCONNECTED = "disconnected"
 CONNECTED = "connected"
@@ -57,9 +60,12 @@ class ZooKeeperClient:
     """A client handle, which behaves like ZooKeeper's Java client.
 
     It calls `changed(state)` when its state changes, and `event(event)` when a watch fires. It calls
-    `late(round_trip)` after a reply that took more than a sixth of the session timeout. Real clients have no
-    such callback: it tells the invariants that exclusive leadership is no longer guaranteed.
+    `late(round_trip)` after a reply that took more than a sixth of the session timeout, less the sleep after
+    closing a socket. Real clients have no such callback: it tells the invariants that exclusive leadership
+    is no longer guaranteed.
     """
+
+    _cleanup_ns = SOCKET_CLEANUP_NS
 
     def __init__(
         self,
@@ -93,6 +99,8 @@ class ZooKeeperClient:
         # The paths of the watches that have not fired yet, by kind. They are restored after a reconnect.
         self._watched: dict[str, dict[str, None]] = {"data": {}, "exist": {}, "child": {}}
         self._sent_at = 0  # when the last packet was sent
+        self._heard_at = 0  # when the last packet arrived
+        self._cleanup_timer = host.timer("cleanup", self._finish_cleanup)
         self._connect_timer = host.timer("connect", self._on_connect_timer)
         self._silence_timer = host.timer("silence", self._on_silence)
         self._ping_timer = host.timer("ping", self._on_ping_timer)
@@ -137,11 +145,20 @@ class ZooKeeperClient:
         self._disconnect()
 
     def _disconnect(self) -> None:
-        """Drop the connection and schedule a reconnect. Outstanding calls fail with an unknown outcome."""
+        """Drop the connection, or give up an attempt to connect. The application does not know yet."""
         self._close()
+        self._connect_timer.cancel()
         self._silence_timer.cancel()
         self._ping_timer.cancel()
         self._pinged_at.clear()
+        self._start_cleanup()
+
+    def _start_cleanup(self) -> None:
+        """Sleep before reporting the loss (ClientCnxn.cleanAndNotifyState, ClientCnxnSocketNIO.cleanup)."""
+        self._cleanup_timer.set(self._cleanup_ns)
+
+    def _finish_cleanup(self) -> None:
+        """Report the loss and schedule a reconnect. Outstanding calls fail with an unknown outcome."""
         self._connect_timer.set(self._reconnect_delay())
         self._become(DISCONNECTED)
         self._fail_pending_calls()
@@ -175,6 +192,7 @@ class ZooKeeperClient:
     # Packets from the server --------------------------------------------------------------------
 
     def _on_payload(self, connection: Connection, packet: object) -> None:
+        self._heard_at = self._host.now()
         if self.state == CONNECTED:
             self._silence_timer.set(self.read_timeout)
         match packet:
@@ -220,8 +238,10 @@ class ZooKeeperClient:
         """Forget the session, its watches and the last zxid, and open a new session.
 
         No calls are outstanding, because a client learns of the expiry only after it was disconnected.
+        The application is told at once: ClientCnxn.onConnected queues the event before the client sleeps.
         """
         self._close()
+        self._cleanup_timer.cancel()
         self.session = 0
         self._password = 0
         self.last_zxid = 0
@@ -244,18 +264,20 @@ class ZooKeeperClient:
 
     def _report_if_late(self, sent_at: int) -> None:
         round_trip = self._host.now() - sent_at
-        if round_trip > self.timeout // 6:
+        if round_trip + self._cleanup_ns > self.timeout // 6:
             self._late(round_trip)
 
     # Calls and pings ----------------------------------------------------------------------------
 
     def call(self, operation: tuple[Any, ...], done: Done) -> None:
-        """Send an operation to the server. Without a connection, the call fails at once."""
+        """Send an operation to the server. In the state DISCONNECTED, the call fails at once."""
         if self.state != CONNECTED:
             done(CONNECTION_LOSS, None)
             return
         self._xid += 1
         self._pending[self._xid] = _PendingCall(operation, done, self._host.now())
+        if self._connection is None:
+            return  # the socket has just been closed, and the call fails when the cleanup ends
         self._send(Call(self._xid, operation))
         self._schedule_ping()
 
@@ -284,12 +306,31 @@ class ZooKeeperClient:
 class CuratorClient(ZooKeeperClient):
     """The client of Curator 5.9, which gives up its session after a session timeout without a connection.
 
-    Source: ConnectionStateManager.checkSessionExpiration.
+    Sources: ConnectionStateManager.checkSessionExpiration, and ClientCnxn of ZooKeeper 3.9.3, on which that
+    release of Curator depends.
     """
 
     def __init__(self, host: Host, *arguments: Any) -> None:
         super().__init__(host, *arguments)
         self._suspended_timer = host.timer("suspended", self._give_up_session)
+        self._shutdown_timer = host.timer("shutdown", self._finish_shutdown)
+
+    def _start_cleanup(self) -> None:
+        """Give the session up after a pause in which nothing was heard for 4/3 of the session timeout.
+
+        ClientCnxn.SendThread.run then cleans up twice, in its exception handler and after its loop. It
+        reports no Disconnected in between, so the application hears nothing until both sleeps are over.
+        """
+        silence_ns = self._host.now() - self._heard_at
+        if self.state == CONNECTED and silence_ns >= self.timeout * 4 // 3:
+            self._host.narrate("gave up its session after {silence_ns} of silence", silence_ns=silence_ns)
+            self._shutdown_timer.set(2 * self._cleanup_ns)
+        else:
+            super()._start_cleanup()
+
+    def _finish_shutdown(self) -> None:
+        self._finish_cleanup()
+        self._expire()
 
     def _become(self, state: str) -> None:
         if state != DISCONNECTED:
@@ -311,6 +352,11 @@ class KazooClient(ZooKeeperClient):
 
     _awaits_pong = False
     _backoff_ns = KAZOO_FIRST_DELAY_NS
+    _cleanup_ns = 0
+
+    def _start_cleanup(self) -> None:
+        """Report the loss at once."""
+        self._finish_cleanup()
 
     def _reconnect_delay(self) -> int:
         """Try the next server at once, and back off exponentially after the last one (_connect_loop)."""

@@ -35,6 +35,8 @@ SESSION_TICKS = 15
 MIN_SESSION_TICKS = 2
 MAX_SESSION_TICKS = 20
 """The default bounds on session timeouts, in ticks (minSessionTimeout and maxSessionTimeout)."""
+SOCKET_CLEANUP_NS = 100 * MS
+"""How long the Java client sleeps after closing a socket (ClientCnxnSocketNIO.cleanup in 3.8.4 and 3.9.3)."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -199,14 +201,32 @@ class ZooKeeperParameters(EnsembleParameters):
         return "max_session_timeout", self.session_bounds[1]
 
     @property
+    def disconnect_delay(self) -> int:
+        """Return how long a client takes to tell its application of a lost connection, in ns."""
+        return 0 if self.recipe == "kazoo" else SOCKET_CLEANUP_NS
+
+    @property
+    def has_reply_margin(self) -> bool:
+        """Return whether the disconnect delay leaves any of the sixth of a session that a reply may take."""
+        return self.grant_timeout(self.session_timeout) // 6 > self.disconnect_delay
+
+    @property
+    def quorum_loss_ticks(self) -> int:
+        """Return the number of ticks for which a server without a quorum may keep its clients connected.
+
+        A follower notices the loss within twice syncLimit ticks, and a leader that is synchronising a
+        follower within initLimit ticks. Two more allow for the intervals between pings and between checks.
+        """
+        return max(2 * self.sync_limit, self.init_limit) + 2
+
+    @property
     def safe_session(self) -> int:
         """Return the shortest session timeout that is safe when a server loses its quorum, in ns.
 
-        Such a server keeps its clients connected until it notices the loss, and their sessions must not
-        expire before then. A follower notices within twice syncLimit ticks, and a leader that is
-        synchronising a follower within initLimit ticks.
+        Sessions must not expire before that server has disconnected its clients, and they have told their
+        applications. One more tick is enough for the latter, unless ticks are very short.
         """
-        return (max(2 * self.sync_limit, self.init_limit) + 3) * self.tick_time
+        return self.quorum_loss_ticks * self.tick_time + max(self.tick_time, self.disconnect_delay)
 
     def grant_timeout(self, requested: int) -> int:
         """Return the session timeout that a client gets (ZooKeeperServer.processConnectRequest), in ns."""
@@ -298,17 +318,28 @@ def _lengthen_session(parameters: ZooKeeperParameters, least_ns: int) -> dict[st
 
 
 def _expiry_rules(parameters: ZooKeeperParameters) -> Iterator[BrokenRule]:
-    """Report a `BrokenRule` if a session can expire before a partitioned server disconnects its client."""
+    """Report a `BrokenRule` if a session can expire before its application is told of a disconnection."""
     granted = parameters.grant_timeout(parameters.session_timeout)
-    least = parameters.safe_session
-    if parameters.servers == 1 or granted >= least:
+    least = parameters.safe_session if parameters.servers > 1 else 0
+    if not parameters.has_reply_margin:
+        yield BrokenRule(
+            "disconnect-reported-late",
+            ("session_timeout",),
+            _lengthen_session(parameters, max(least, SECOND)),
+            "ZooKeeper, ClientCnxnSocketNIO.java: cleanup",
+            {"session": granted / SECOND},
+        )
         return
+    if granted >= least:
+        return
+    ticks = parameters.quorum_loss_ticks
+    safe_tick_ns = min(granted // (ticks + 1), (granted - parameters.disconnect_delay) // ticks)
     yield BrokenRule(
         "session-too-short",
         ("session_timeout", "sync_limit", "init_limit", "tick_time", "servers"),
         _lengthen_session(parameters, least),
         "ZooKeeper, Learner.java and LearnerHandler.java: their timeouts",
-        {"session": granted / SECOND, "tick_ms": parameters.tick_time * granted // least // MS},
+        {"session": granted / SECOND, "tick_ms": safe_tick_ns // MS},
     )
 
 
@@ -366,7 +397,8 @@ def _assume_for_clients(parameters: ZooKeeperParameters) -> Iterator[Assumptions
     outlast the time that a server needs to notice that it has lost its quorum.
 
     A client is Disconnected after two thirds of its session timeout. With clock rates off by 10 %, that
-    leaves a sixth as the longest safe reply delay. The leading contender reports any slower reply itself.
+    leaves a sixth for the delay of a reply and the client's disconnect delay together. The leading contender
+    reports any slower reply itself.
     """
     exclusive = ("exclusive_leadership",)
     both = (*exclusive, "token_order")
@@ -382,6 +414,9 @@ def _assume_for_clients(parameters: ZooKeeperParameters) -> Iterator[Assumptions
         yield Assumptions(properties=(*exclusive, "lasting_split"), unguaranteed_because=reason)
         return
     yield Assumptions(properties=exclusive, clock_rate_ppm=100_000)
+    if not parameters.has_reply_margin:
+        reason = "a session may expire before the client has reported a lost connection"
+        yield Assumptions(properties=exclusive, unguaranteed_because=reason)
     if parameters.recipe == "herd":
         reason = "events keep a leader connected even if its own packets reach no server"
         yield Assumptions(properties=exclusive, unguaranteed_because=reason)

@@ -124,7 +124,7 @@ class Contender:
     def _on_stop(self, source: NodeId, stop: Stop) -> None:
         """Step down, close the session and exit (ClientCnxn.close).
 
-        Without a connection, the contender exits at once and leaves its session to expire.
+        A disconnected contender exits at once and leaves its session to expire.
         """
         self._closing = True
         self._script = None

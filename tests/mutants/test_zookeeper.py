@@ -317,8 +317,9 @@ def test_sessions_do_not_expire_because_a_wall_clock_jumps() -> None:
     """ZOOKEEPER-1366: a step of a minute must not end all sessions."""
     mutant = Mutant(service, "SessionTracker", WallClock, ())
 
-    assert run_and_list_problems(CLOCK_JUMP, 1, mutant) == {"a change of leader", "session_lifetime"}
-    assert run_and_list_problems(CLOCK_JUMP, 1) == set()
+    # The seed matters: a session survives if its client pings between the jump and the next tick.
+    assert run_and_list_problems(CLOCK_JUMP, 2, mutant) == {"a change of leader", "session_lifetime"}
+    assert run_and_list_problems(CLOCK_JUMP, 2) == set()
 
 
 # Elections --------------------------------------------------------------------------------------

@@ -197,7 +197,7 @@ def test_only_the_zookeeper_leader_believes_that_it_leads_on_resuming() -> None:
     (overlap,) = leadersim.run("paused-leader", protocol="zookeeper").split_brain.itertuples()
     never_replaced = simulate("paused-leader", "zookeeper", {"faults.0.for": "1s"}, seeds=1)
 
-    assert (overlap.start, overlap.end) == pytest.approx((1 + FAULT_S, 1 + FAULT_S), abs=0.01)
+    assert (overlap.start, overlap.end) == pytest.approx((1 + FAULT_S, 1.1 + FAULT_S), abs=0.01)
     assert never_replaced.split_brain_incidents.max() == 0
     assert demo("paused-leader", "lease").split_brain_incidents.max() == 0
 

@@ -256,9 +256,15 @@ class ClientBench(ConnectionBench):
         self.fire("n1", timer)
         self.settle()
 
+    def lose_connection(self) -> None:
+        """Let the server close the connection, and wait until the client has told its application."""
+        self.server.close()
+        if self.timer("cleanup") is not None:  # kazoo does not sleep
+            self.wait_for("cleanup")
+
     def reconnect(self) -> None:
         """Let the server close the connection, and the client connect to the next server."""
-        self.server.close()
+        self.lose_connection()
         self.wait_for("connect")
 
     def call(self, *operation: object) -> list[tuple[str, object]]:

@@ -34,6 +34,8 @@ NEW_SESSION = Connect(session=0, password=0, timeout=TIMEOUT, last_zxid=0)
 SESSION_EXPIRED = Connected(session=0, password=0, timeout=0)
 PING_INTERVAL = TIMEOUT // 3
 READ_TIMEOUT = TIMEOUT * 2 // 3
+CLEANUP = 100 * MS
+"""The sleep in ClientCnxnSocketNIO.cleanup."""
 
 
 def connected(client: type[ZooKeeperClient] = ZooKeeperClient) -> ClientBench:
@@ -47,7 +49,7 @@ def fail_attempts(bench: ClientBench, count: int) -> list[int | None]:
     """Close `count` connections in a row, and return the client's delay before each next attempt."""
     delays = []
     for _ in range(count):
-        bench.server.close()
+        bench.lose_connection()
         delays.append(bench.timer("connect"))
         bench.wait_for("connect")
     return delays
@@ -103,7 +105,7 @@ def test_the_connect_timeout_is_the_session_timeout_divided_by_the_number_of_ser
     """ClientCnxn.SendThread.run. The timeout starts again after TCP's handshake (ClientCnxnSocketNIO)."""
     bench = ClientBench(session_timeout=2 * TIMEOUT)
     bench.grant_session(TIMEOUT)
-    bench.server.close()
+    bench.lose_connection()
     bench.fire("n1", "connect")
     assert bench.timer("connect") == TIMEOUT // 3
 
@@ -121,6 +123,7 @@ def test_a_client_moves_on_from_a_server_that_does_not_answer_its_connect_reques
     assert not silent.is_open
     assert list(bench.client.connections) == []
 
+    bench.wait_for("cleanup")
     bench.wait_for("connect")
     assert bench.server.node != silent.node
 
@@ -211,26 +214,39 @@ def test_any_packet_from_the_server_postpones_the_read_timeout_but_not_the_ping(
     assert (bench.timer("ping"), bench.timer("silence")) == (1, READ_TIMEOUT)
 
 
-def test_a_client_closes_its_connection_after_the_read_timeout() -> None:
+def test_a_client_closes_its_connection_after_the_read_timeout_and_reports_that_100_ms_later() -> None:
     bench = connected()
     server = bench.server
 
     bench.wait_for("silence")
-
     assert not server.is_open
+    assert bench.application.states == [CONNECTED]
+    assert bench.timer("cleanup") == CLEANUP
+
+    bench.wait_for("cleanup")
     assert bench.application.states == [CONNECTED, DISCONNECTED]
+
+
+def test_the_java_client_also_sleeps_after_a_failed_attempt_to_connect() -> None:
+    bench = ClientBench()
+
+    bench.server.close()
+
+    assert (bench.timer("cleanup"), bench.timer("connect")) == (CLEANUP, None)
 
 
 def test_a_disconnected_client_runs_only_its_timer_for_reconnecting() -> None:
     bench = connected()
 
-    bench.server.close()
+    bench.lose_connection()
 
     assert [name for name in ("connect", "ping", "silence") if bench.timer(name) is not None] == ["connect"]
 
 
-@pytest.mark.parametrize(("round_trip_ns", "is_late"), [(TIMEOUT // 6, False), (TIMEOUT // 6 + 1, True)])
-def test_an_answer_is_reported_as_late_after_a_sixth_of_the_timeout(
+@pytest.mark.parametrize(
+    ("round_trip_ns", "is_late"), [(TIMEOUT // 6 - CLEANUP, False), (TIMEOUT // 6 - CLEANUP + 1, True)]
+)
+def test_an_answer_is_reported_as_late_after_a_sixth_of_the_timeout_less_the_cleanup(
     round_trip_ns: int, is_late: bool
 ) -> None:
     bench = ClientBench(session_timeout=2 * TIMEOUT)
@@ -281,7 +297,7 @@ def test_each_call_completes_once_with_its_own_answer() -> None:
 
     bench.server.send(Answer(get_data.xid, 0, "no_node", None))
     bench.server.send(Answer(exists.xid, 0, "", 5))
-    bench.server.close()
+    bench.lose_connection()
 
     assert (first, second) == ([("no_node", None)], [("", 5)])
 
@@ -302,13 +318,26 @@ def test_outstanding_calls_fail_once_when_the_connection_is_lost() -> None:
     assert results == [[(CONNECTION_LOSS, None)]] * 2
 
 
+def test_a_call_during_the_cleanup_fails_when_the_cleanup_ends() -> None:
+    """ClientCnxn.SendThread.cleanup empties the outgoing queue only after the sleep."""
+    bench = connected()
+    bench.server.close()
+
+    results = bench.call("sync")
+    assert results == []
+    assert bench.timer("ping") is None
+
+    bench.wait_for("cleanup")
+    assert results == [(CONNECTION_LOSS, None)]
+
+
 def test_a_client_reports_the_disconnection_before_it_fails_the_outstanding_calls() -> None:
     """A callback that retries its call must not find the client still connected."""
     bench = connected()
     states_in_callback = []
     bench.client.call(("sync",), lambda error, value: states_in_callback.append(bench.client.state))
 
-    bench.server.close()
+    bench.lose_connection()
 
     assert states_in_callback == [DISCONNECTED]
 
@@ -445,7 +474,7 @@ def test_curator_gives_up_its_session_after_a_session_timeout_without_a_connecti
     """ConnectionStateManager.checkSessionExpiration, which uses the granted timeout."""
     bench = ClientBench(CuratorClient)
     bench.grant_session(timeout_ns=9 * SECOND)
-    bench.server.close()
+    bench.lose_connection()
     assert bench.timer("suspended") == 9 * SECOND
 
     bench.wait_for("suspended")
@@ -453,6 +482,41 @@ def test_curator_gives_up_its_session_after_a_session_timeout_without_a_connecti
     assert bench.application.states == [CONNECTED, DISCONNECTED, EXPIRED, DISCONNECTED]
     assert bench.server.take() == [NEW_SESSION]
     assert bench.timer("suspended") is None
+
+
+def test_curator_can_give_up_its_session_while_it_cleans_up_after_a_failed_attempt() -> None:
+    """The end of that cleanup must not schedule a second connection for the new session."""
+    bench = connected(CuratorClient)
+    bench.reconnect()
+    bench.server.close()
+
+    bench.fire("n1", "suspended")
+
+    assert bench.timer("cleanup") is None
+
+
+@pytest.mark.parametrize(
+    ("silence_ns", "timer", "sleep_ns", "states"),
+    [
+        (TIMEOUT * 4 // 3 - 1, "cleanup", CLEANUP, [DISCONNECTED]),
+        (TIMEOUT * 4 // 3, "shutdown", 2 * CLEANUP, [DISCONNECTED, EXPIRED, DISCONNECTED]),
+    ],
+)
+def test_curator_sleeps_twice_and_gives_up_its_session_after_a_silence_of_four_thirds_of_the_timeout(
+    silence_ns: int, timer: str, sleep_ns: int, states: list[str]
+) -> None:
+    """ClientCnxn.SendThread.run in 3.9.3. The read timeout fires so late only after a pause."""
+    bench = ClientBench(CuratorClient)
+    bench.pass_time(SECOND)
+    bench.grant_session()
+
+    bench.pass_time(silence_ns)
+    bench.fire("n1", "silence")
+    assert bench.timer(timer) == sleep_ns
+    assert bench.application.states == [CONNECTED]
+
+    bench.wait_for(timer)
+    assert bench.application.states == [CONNECTED, *states]
 
 
 def test_a_failed_attempt_to_reconnect_does_not_extend_curators_wait() -> None:

@@ -191,6 +191,32 @@ def test_a_session_that_can_expire_at_a_partitioned_server_is_warned_of(
     assert rule.fields == {"session": 13, "tick_ms": 1000}
 
 
+def test_with_ticks_below_100_ms_a_safe_session_allows_for_the_java_clients_sleep() -> None:
+    """12 ticks of 70 ms and the sleep take 940 ms. For a session of 910 ms, 12 ticks may take only 810 ms."""
+    settings = {"tick_time": 70 * MS, "session_timeout": 910 * MS}
+
+    (rule,) = list_broken_rules(SPEC, **settings)
+
+    assert rule.fix == {"session_timeout": 940 * MS}
+    assert rule.fields["tick_ms"] == 810 // 12
+    assert list_broken_rules(SPEC, recipe="kazoo", **settings) == []
+
+
+def test_a_session_of_600_ms_leaves_the_java_client_no_margin() -> None:
+    """Its sleep of 100 ms takes the whole sixth that clock drift leaves for replies."""
+    short = {"tick_time": 40 * MS, "session_timeout": 600 * MS}
+    longer = short | {"session_timeout": 601 * MS}
+
+    (rule,) = list_broken_rules(SPEC, servers=1, **short)
+
+    assert rule.code == "disconnect-reported-late"
+    assert list_unguaranteed(SPEC, **short) == {"exclusive_leadership"}
+    assert list_broken_rules(SPEC, **short | rule.fix) == []
+    assert list_broken_rules(SPEC, **longer) == []
+    assert list_unguaranteed(SPEC, **longer) == set()
+    assert list_broken_rules(SPEC, recipe="kazoo", **short) == []
+
+
 def test_there_is_no_warning_for_a_safe_session_or_a_single_server() -> None:
     """A single server cannot lose its quorum."""
     assert list_broken_rules(SPEC, session_timeout=SAFE_SESSION) == []
