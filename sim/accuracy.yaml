@@ -540,6 +540,12 @@ protocols:
       not measured.
     deviations:
       - *idle-cluster
+      - text: Real clients see a longer outage than this protocol reports. The workload's clients try another server
+          after 50 ms, whereas ZooKeeper's Java client first sleeps for up to a second or two. When the leader was
+          killed, a Curator 5.9.0 client that wrote to ZooKeeper 3.9.3 was down for 1.2 s on average, and for at most
+          3.4 s. The model reports 0.4 s.
+        no_warning: The results describe the servers. To include the Java client's delays, use the protocol `zookeeper`
+          with a fault of the `service leader`.
       - &zookeeper-disk
         text: A simulated server has only one thread, so a stalled disk also delays its pings.
         name: slow-disk
@@ -564,8 +570,11 @@ protocols:
     compared_with: [real processes]
     agreement: With the kazoo recipe, the median failover time after the leading client is killed is within 2 % of that
       of kazoo 2.11.0. With the default recipe, a leader that is partitioned from ZooKeeper overlaps with its successor,
-      and the mean overlap is within 0.1 s of that with ZooKeeper 3.8.0 and its Java client. This was measured with a
-      clock that was accurate or up to 50 % slow. When a znode is deleted, the same clients become leader as with kazoo
+      and the mean overlap is within 0.1 s of that with ZooKeeper 3.8.0 and its Java client if the clock is accurate or
+      up to 40 % slow. With a clock that is 50 % slow, it is 0.35 s longer. A leader that resumes from a long pause keeps
+      leading for 100 ms, or for 200 ms with the Curator recipe. Real Curator 5.9.0 took 103 to 114 ms with ZooKeeper's
+      client 3.8.4, and 202 to 229 ms with client 3.9.3. These delays were added from the client's source code after
+      that measurement. When a znode is deleted, the same clients become leader as with kazoo
       and Curator 5.9.0, within half a second of the real times, and the lock holder does not notice. When the only
       ZooKeeper server is wiped, crashes or is paused, the median time until a Curator client leads again is within 1 s
       of that of Curator 5.9.0 with ZooKeeper 3.9.3. Other recipes and faults were not measured.
@@ -598,6 +607,10 @@ protocols:
           session timeout. With ZooKeeper's client 3.9.3 or later, the real Curator gives up after 4/3 of the timeout.
         no_warning: In both cases the leader has already stepped down by then, and each `LeaderLatch` replaces its old
           znode once it reconnects.
+      - text: The recipes `sequential` and `herd` report a lost connection after 100 ms, like ZooKeeper's client 3.8.4
+          with its default NIO socket. Client 3.9.3 takes 200 ms after a pause of more than about 4/3 of the session
+          timeout, so it can make more stale writes. The Netty socket was not examined.
+        no_warning: The run shows the split brain with either delay. The recipe `curator` has the longer one.
     presets:
       curator-5:
         compared_with: [real processes]

@@ -10,8 +10,8 @@ but no majority will accept its entries, so it is only a *stale leader*. So is o
 split brain if the older one runs and needs no quorum to act, like the holder of a lease, or any leader that
 writes to an external store. Two leaders of the same term are always split brain.
 
-An instant is enough. A client of ZooKeeper that wakes from a pause has only a flag to check, and can begin a
-write before it reads that its session has expired. The holder of a lease checks its clock, and begins none.
+An instant is enough. A client of etcd that wakes from a pause has only a flag to check, and can begin a
+write before it learns that its session has expired. The holder of a lease checks its clock, and begins none.
 
 `is_split` decides this for one moment of the timeline, and consecutive such moments are one *incident*. Its
 harm is counted apart from its duration: a store that checks fencing tokens rejects the older leader's writes,

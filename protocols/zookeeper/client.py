@@ -29,7 +29,7 @@ from protocols.zookeeper.messages import (
     WatchedEvent,
     watch_left_by,
 )
-from protocols.zookeeper.parameters import SOCKET_CLEANUP_NS, ZooKeeperParameters
+from protocols.zookeeper.parameters import SOCKET_CLEANUP_NS, ZooKeeperParameters, find_time_to_spare
 
 DISCONNECTED = "disconnected"
 CONNECTED = "connected"
@@ -60,9 +60,9 @@ class ZooKeeperClient:
     """A client handle, which behaves like ZooKeeper's Java client.
 
     It calls `changed(state)` when its state changes, and `event(event)` when a watch fires. It calls
-    `late(round_trip)` after a reply that took more than a sixth of the session timeout, less the sleep after
-    closing a socket. Real clients have no such callback: it tells the invariants that exclusive leadership
-    is no longer guaranteed.
+    `late(round_trip)` after a reply so slow that the session could expire before the client reports a lost
+    connection. Real clients have no such callback: it tells the invariants that exclusive leadership is no
+    longer guaranteed.
     """
 
     _cleanup_ns = SOCKET_CLEANUP_NS
@@ -264,7 +264,7 @@ class ZooKeeperClient:
 
     def _report_if_late(self, sent_at: int) -> None:
         round_trip = self._host.now() - sent_at
-        if round_trip + self._cleanup_ns > self.timeout // 6:
+        if round_trip + self._cleanup_ns > find_time_to_spare(self.timeout):
             self._late(round_trip)
 
     # Calls and pings ----------------------------------------------------------------------------

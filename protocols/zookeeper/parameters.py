@@ -39,6 +39,15 @@ SOCKET_CLEANUP_NS = 100 * MS
 """How long the Java client sleeps after closing a socket (ClientCnxnSocketNIO.cleanup in 3.8.4 and 3.9.3)."""
 
 
+def find_time_to_spare(session_ns: int) -> int:
+    """Return how long a reply and the report of a lost connection may take together, in ns.
+
+    If the client's clock is 10 % slow and the server's is 10 % fast, the session expires after 9/11 of its
+    timeout on the client's clock. The read timeout takes two thirds, which leaves about 15 %.
+    """
+    return session_ns * 9 // 11 - session_ns * 2 // 3
+
+
 @dataclass(frozen=True, slots=True)
 class EnsembleParameters:
     """The settings of the servers."""
@@ -207,8 +216,8 @@ class ZooKeeperParameters(EnsembleParameters):
 
     @property
     def has_reply_margin(self) -> bool:
-        """Return whether the disconnect delay leaves any of the sixth of a session that a reply may take."""
-        return self.grant_timeout(self.session_timeout) // 6 > self.disconnect_delay
+        """Return whether the disconnect delay leaves any time for a reply."""
+        return find_time_to_spare(self.grant_timeout(self.session_timeout)) > self.disconnect_delay
 
     @property
     def quorum_loss_ticks(self) -> int:
@@ -396,9 +405,8 @@ def _assume_for_clients(parameters: ZooKeeperParameters) -> Iterator[Assumptions
     Both rely on a leader stepping down when it is Disconnected. No process may pause, and a session must
     outlast the time that a server needs to notice that it has lost its quorum.
 
-    A client is Disconnected after two thirds of its session timeout. With clock rates off by 10 %, that
-    leaves a sixth for the delay of a reply and the client's disconnect delay together. The leading contender
-    reports any slower reply itself.
+    Clock rates may be off by 10 %. The leading contender itself reports a reply that is too slow for the
+    remaining margin (see `find_time_to_spare`).
     """
     exclusive = ("exclusive_leadership",)
     both = (*exclusive, "token_order")

@@ -243,14 +243,13 @@ def test_a_disconnected_client_runs_only_its_timer_for_reconnecting() -> None:
     assert [name for name in ("connect", "ping", "silence") if bench.timer(name) is not None] == ["connect"]
 
 
-@pytest.mark.parametrize(
-    ("round_trip_ns", "is_late"), [(TIMEOUT // 6 - CLEANUP, False), (TIMEOUT // 6 - CLEANUP + 1, True)]
-)
-def test_an_answer_is_reported_as_late_after_a_sixth_of_the_timeout_less_the_cleanup(
+@pytest.mark.parametrize(("round_trip_ns", "is_late"), [(4900 * MS, False), (4900 * MS + 1, True)])
+def test_an_answer_is_reported_as_late_if_the_session_could_expire_unnoticed(
     round_trip_ns: int, is_late: bool
 ) -> None:
+    """A fast server ends a session of 33 s after 30 s, when a slow client has counted 4.9 + 22 + 0.1 s."""
     bench = ClientBench(session_timeout=2 * TIMEOUT)
-    bench.grant_session(TIMEOUT)
+    bench.grant_session(33 * SECOND)
     bench.pass_time(SECOND)
     bench.call("sync")
 

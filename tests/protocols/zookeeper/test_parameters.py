@@ -202,10 +202,10 @@ def test_with_ticks_below_100_ms_a_safe_session_allows_for_the_java_clients_slee
     assert list_broken_rules(SPEC, recipe="kazoo", **settings) == []
 
 
-def test_a_session_of_600_ms_leaves_the_java_client_no_margin() -> None:
-    """Its sleep of 100 ms takes the whole sixth that clock drift leaves for replies."""
-    short = {"tick_time": 40 * MS, "session_timeout": 600 * MS}
-    longer = short | {"session_timeout": 601 * MS}
+def test_a_session_of_660_ms_leaves_the_java_client_no_margin() -> None:
+    """A clock that is 10 % slow counts 440 + 100 ms in 600 ms. One that is 10 % fast counts 660 ms."""
+    short = {"tick_time": 40 * MS, "session_timeout": 660 * MS}
+    longer = short | {"session_timeout": 661 * MS}
 
     (rule,) = list_broken_rules(SPEC, servers=1, **short)
 
