@@ -65,13 +65,16 @@ def test_each_scenario_changes_one_thing(scenario: str, baseline: str, change: d
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("protocol", WITH_A_STORE)
-def test_the_election_takes_what_is_left_of_the_timeout(protocol: str) -> None:
-    """Renewals are T/3 apart, so 2/3 T to T remain after a crash, and a poll or a tick adds up to T/15."""
+@pytest.mark.parametrize(("protocol", "longest"), [("lease", 16 / 15), ("zookeeper", 16.5 / 15)])
+def test_the_election_takes_what_is_left_of_the_timeout(protocol: str, longest: float) -> None:
+    """Renewals are T/3 apart, so 2/3 T to T remain after a crash, and a poll or a tick adds up to T/15.
+
+    A ZooKeeper follower also takes up to half a tick to report a ping to its leader.
+    """
     halved = simulate("crashed-leader", protocol, {"timeout": "2s"})
 
-    assert (demo("crashed-leader", protocol).election_time / TIMEOUT_S).between(2 / 3, 16 / 15).all()
-    assert (halved.election_time / 2).between(2 / 3, 16 / 15).all()
+    assert (demo("crashed-leader", protocol).election_time / TIMEOUT_S).between(2 / 3, longest).all()
+    assert (halved.election_time / 2).between(2 / 3, longest).all()
 
 
 @pytest.mark.slow
@@ -95,9 +98,12 @@ def test_raft_is_slower_because_it_draws_a_random_timeout() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", THREE)
 def test_latency_delays_the_election_and_the_client_but_is_no_outage_by_itself(protocol: str) -> None:
-    """The client needs at least one round trip of 200 ms to have a write confirmed by the new leader."""
-    fast = demo("crashed-leader", protocol)
-    slow = demo("high-latency", protocol)
+    """The client needs at least one round trip of 200 ms to have a write confirmed by the new leader.
+
+    The medians need all 15 seeds of the demo, because the time of the last renewal varies by T/3.
+    """
+    fast = simulate("crashed-leader", protocol, {}, seeds=15)
+    slow = simulate("high-latency", protocol, {}, seeds=15)
     added_after_election = (slow.downtime - slow.election_time) - (fast.downtime - fast.election_time)
 
     assert slow.election_time.median() < fast.election_time.median() + 1
