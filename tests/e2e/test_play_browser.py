@@ -73,7 +73,7 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
         if number < len(LESSONS):
             page.get_by_role("button", name="Continue").click()
 
-    page.locator(".comparison tr", has_text="<1 ms").wait_for()
+    page.locator(".comparison tr", has_text="0.10 s").wait_for()
     page.locator(".comparison tbody", has_text="pauses").get_by_role("button").last.click()
     page.locator("label.fence").click()
     verdict.locator(".anomaly").wait_for()

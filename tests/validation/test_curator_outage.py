@@ -30,7 +30,10 @@ def test_a_latch_leads_again_when_the_real_one_did(fault: str, outage_s: str) ->
         result = leadersim.run({"duration": "60s", "protocol": CURATOR, "faults": [outage]}, seed=seed)
         before, after = (record for record in result.records if type(record) is BecameLeader)
         simulated_s.append(after.at_ns / SECOND - FAULT_S)
-        if fault != "wipe":  # after which a new znode can have the czxid of the old one
+        # Attempts to reconnect are up to 2.1 s apart, so chance decides whether a client finds a server
+        # that returns just before Curator gives up its session, 10.1 s after the crash.
+        is_race = 8 < float(trial["serving_s"]) < 10.1
+        if fault != "wipe" and not is_race:  # after a wipe, a new znode can have the czxid of the old one
             assert str(after.term == before.term) == trial["same_znode"]
 
     assert median(simulated_s) == pytest.approx(median(float(trial["led_s"]) for trial in trials), abs=1)

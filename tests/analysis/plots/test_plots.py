@@ -115,7 +115,7 @@ def run_with_pauses(count: int, *, fenced: bool) -> leadersim.Result:
 @pytest.mark.slow
 @pytest.mark.parametrize("kind", ["stale", "rejected"])
 def test_lanes_show_the_rows_of_the_tables(kind: str) -> None:
-    """This split brain lasts for an instant, so only the outline of its bar can be seen."""
+    """This split brain lasts for only 0.1 s, so its bar needs an outline to be seen."""
     result = run_with_pauses(2, fenced=kind == "rejected")
     ax = plots.lanes(result)
     _, _, *outages = bars_in_row(ax, "service")  # the first two are the background

@@ -39,7 +39,7 @@ def test_split_brain_on_waking_is_had_by_the_protocols_that_then_begin_a_write(p
 
 @pytest.mark.parametrize("service_time", ["0s", "1us"])
 def test_an_instant_is_shown_as_on_waking(service_time: str) -> None:
-    result = run_with_short_timeout("zookeeper", f"{LONG_PAUSE}, nodes: {{service_time: {service_time}}}")
+    result = run_with_short_timeout("etcd", f"{LONG_PAUSE}, nodes: {{service_time: {service_time}}}")
 
     assert list_reasons(result.verdict) == ("split-brain",)
     assert "(on resuming from a pause), unfenced" in str(result)
