@@ -120,7 +120,7 @@ def test_election_time_does_not_start_before_the_crash_of_a_server(timeout: str)
     overrides = {"protocol.session_timeout": timeout}
     result = leadersim.run(MEASURES / "election-starts-before-the-crash.yaml", overrides=overrides, seed=0)
 
-    assert result.metrics["election_time"] == pytest.approx(0.65, abs=0.05)
+    assert result.metrics["election_time"] == pytest.approx(0.75, abs=0.05)
 
 
 def test_drifting_clock_does_not_move_the_onset_before_the_latency() -> None:

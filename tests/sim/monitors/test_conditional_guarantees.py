@@ -20,7 +20,7 @@ def guarantees_a_leader(name: str, **settings: Any) -> bool:
 
 @pytest.mark.parametrize(
     ("latency", "tolerated", "leaders", "unguaranteed"),
-    [("8s", "1s", 1, False), ("28s", "1s", 2, True), ("28s", "30s", 2, False)],
+    [("8.9s", "1s", 1, False), ("28s", "1s", 2, True), ("28s", "30s", 2, False)],
 )
 def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     latency: str, tolerated: str, leaders: int, unguaranteed: bool
@@ -31,7 +31,7 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     """
     faults: list[dict[str, Any]] = [
         {"at": "0s", "crash": "n2", "restart_after": "10s"},
-        {"at": "19s", "degrade": {"from": "s1", "to": "n1", "latency": "8s"}, "for": "15s"},
+        {"at": "19s", "degrade": {"from": "s1", "to": "n1", "latency": "8.9s"}, "for": "15s"},
         {"at": "35s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
         {"at": "45s", "cut": {"from": "n1", "to": "s1"}},
     ]
