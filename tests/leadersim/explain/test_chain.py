@@ -353,9 +353,7 @@ def test_a_chain_is_refused_without_a_full_trace() -> None:
 
 
 def test_the_chain_tells_an_instant_with_both_leaders_before_the_step_down() -> None:
-    result = leadersim.run(
-        run_with_short_timeout("etcd", LONG_PAUSE).scenario or "", seed=1, trace="full"
-    )
+    result = leadersim.run(run_with_short_timeout("etcd", LONG_PAUSE).scenario or "", seed=1, trace="full")
     (incident,) = result.metrics.facts.split_brain
     chain = causal_chain(result, incident)
 

@@ -1,4 +1,4 @@
-# Right: 0.65 s in both, from the server's crash until the client leads again; PASSED.
+# Right: 0.75 s in both, from the server's crash until the client leads again; PASSED.
 schema: 2
 duration: 40s
 protocol: zookeeper
