@@ -312,9 +312,9 @@ def test_a_longer_client_timeout_is_offered_if_no_write_can_meet_it() -> None:
 
 
 def test_the_timeout_is_shortened_if_the_tick_that_it_sets_keeps_the_session_long() -> None:
-    zookeeper = from_dict({"duration": "10s", "protocol": {"name": "zookeeper", "timeout": "4s"}})
+    zookeeper = from_dict({"duration": "10s", "protocol": {"name": "zookeeper", "timeout": "8s"}})
 
-    assert {"protocol.timeout=2s", "protocol.timeout=500ms"} <= {*settings(mitigations(zookeeper))}
+    assert {"protocol.timeout=4s", "protocol.timeout=1s"} <= {*settings(mitigations(zookeeper))}
 
 
 @pytest.mark.parametrize(
