@@ -103,7 +103,8 @@
   depose a healthy leader once or twice per run: round(figures.needless_per_run["2 deviations"]) in (1, 2)
   that hardly ever happens, but the election is then slower: >-
     figures.needless_per_run["32 deviations"] < 0.1 and figures.median_after_crash.idxmax() == "32 deviations"
-  The search found no counterexample: bool(search)
+  so it can be elected during that lease: not search and "read_lease" in str(search.findings[0])
+  This search found no counterexample: bool(without_lease)
 
 7-a-year:
   The short freeze is downtime, but the leader keeps its lease: once.loc["short-freeze"].round().tolist() == [0, 8, 0, 0]
