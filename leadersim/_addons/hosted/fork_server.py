@@ -375,6 +375,9 @@ def _outcome(request: _RunRequest[Any]) -> Any:
     """Return the result of a run, or the exception that the client is to raise."""
     from leadersim._addons.hosted.stdlib import patches
 
+    # A run that compiles a module has other memory addresses than one that loads its bytecode, and addresses
+    # order sets of functions. If a run saved bytecode, the next run with the same seed could differ.
+    sys.dont_write_bytecode = True
     patches.ServiceOutput.shown = request.echo
     _start_watchdog()
     gc.disable()  # else a killed program's `finally` blocks could run during another program's turn

@@ -21,6 +21,15 @@ def main(nodes=2):
     time.sleep(1000)
 SPEC = leadersim.service(main)
 """
+IMPORTS_LATE = """\
+import time, leadersim
+def main(nodes=1):
+    import late_rule
+    time.sleep(sum(place * rule() for place, rule in enumerate(late_rule.RULES)) / 100_000)
+    leadersim.leading(lambda: True)
+    time.sleep(1000)
+SPEC = leadersim.service(main)
+"""
 
 
 @pytest.fixture
@@ -46,12 +55,13 @@ def test_the_fork_server_is_kept_until_a_module_is_edited(folder: Path) -> None:
 
 
 @pytest.mark.slow
-def test_a_module_that_is_imported_during_a_run_keeps_its_bytecode(folder: Path) -> None:
-    source = SERVICE.replace(", edited_rule", "").replace("(nodes=2):", "(nodes=2):\n    import edited_rule")
-    (folder / "late_service.py").write_text(source)
+def test_a_module_that_is_imported_during_a_run_behaves_the_same_in_the_next_run(folder: Path) -> None:
+    """The order of a set of functions depends on their addresses, and so on whether they were compiled."""
+    (folder / "late_rule.py").write_text("RULES = {lambda delay=n: delay for n in range(50)}")
+    (folder / "late_service.py").write_text(IMPORTS_LATE)
+    scenario = {"protocol": "late_service:SPEC", "duration": "2s"}
 
-    assert leadersim.run({"protocol": "late_service:SPEC", "duration": "2s"}).status == "pass"
-    assert list(folder.glob("__pycache__/edited_rule.*.pyc"))
+    assert leadersim.run(scenario).digest == leadersim.run(scenario).digest
 
 
 @pytest.mark.slow
