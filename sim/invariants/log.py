@@ -272,15 +272,22 @@ class CommitOnQuorum(LogInvariant):
     earlier ones. A follower's commit is checked only if it is the first at that index.
 
     In protocols with votes, the entry must also be from the leader's own term, because an older entry can
-    still be overwritten although a majority has it (Figure 8). The exception is an entry that every server
-    has (§5.4.2), since no server without it is left to win an election. That needs two more conditions:
+    still be overwritten although a majority has it (Figure 8). The exception is an entry that every voter
+    has (§5.4.2), since no voter without it is left to win an election:
 
-    - Every voter has saved the leader's term or a later one. Otherwise a delayed message from an earlier
-      leader could still replace the entry.
-    - The membership is not changing. Otherwise a server that this leader no longer counts could be elected.
+    - Every voter must also have saved the leader's term or a later one. Otherwise a delayed message from an
+      earlier leader could still replace the entry.
+    - While the membership changes, the servers disagree about who votes. The voters are therefore all those
+      that the leader counts, or any server that could still be elected. A server that lacks a committed entry
+      cannot be elected (§5.4.1), so a removed server no longer matters once its removal is committed.
+
+    These conditions do not prove the commit safe, because messages in flight are not examined. A delayed
+    message from a leader of a later term could still replace the entry, and one with a new configuration
+    could make another server a voter. `leader_completeness` and `committed_immutable` report the loss then.
     """
 
     name = "commit_on_quorum"
+    _newest_commit: tuple[int, Entry] | None = None  # the index and the entry
 
     def on_decided(self, node: str, index: int, entry: Entry) -> None:
         """Check the entry's term, and that a majority of each voter set has the entry on disk."""
@@ -291,15 +298,20 @@ class CommitOnQuorum(LogInvariant):
             self.report((node, index), (node,), evidence)
         for voters in self.history.voters.get(node, (self.view.servers,)):
             self._count(node, index, entry, voters)
+        if index == self.history.commits.last:
+            self._newest_commit = index, entry
+
+    def _can_be_elected(self, server: str) -> bool:
+        """Return whether a server has saved all that was committed before the commit that is being checked."""
+        return self._newest_commit is None or _holds(self.view.durable_log(server), *self._newest_commit)
 
     def _is_on_every_voter(self, leader: str, term: int, index: int, entry: Entry) -> bool:
-        """Return whether all servers agree on the voters, and each voter has saved the entry and the term."""
-        voter_sets = self.history.voters.get(leader, (self.view.servers,))
-        is_joint = len(voter_sets) > 1
-        is_disputed = any(other != voter_sets for other in self.history.voters.values())
-        if is_joint or is_disputed:
-            return False
-        for voter in voter_sets[0]:
+        """Return whether the voters of every possible leader have saved the entry and the term."""
+        voters: set[str] = set()
+        for server in self.view.servers:
+            if server == leader or self._can_be_elected(server):
+                voters.update(*self.history.voters.get(server, (self.view.servers,)))
+        for voter in voters:
             vote = self.view.durable_vote(voter)
             has_term = vote is not None and vote[0] >= term
             if not (has_term and _holds(self.view.durable_log(voter), index, entry)):

@@ -301,9 +301,19 @@ BROKEN: dict[str, Broken] = {
         ("n1",),
         "n1, leader of term 2, committed index 1 of term 1",
     ),
-    "all have an entry of an earlier term, but the configuration is joint": (
+    "an outgoing voter of a joint configuration lacks an entry of an earlier term": (
         CommitOnQuorum,
-        commit_inherited(*(("membership", node, ("n1", "n2"), VOTERS, ()) for node in VOTERS)),
+        commit_inherited(
+            ("disk", "n3", []), *(("membership", node, ("n1", "n2"), VOTERS, ()) for node in VOTERS)
+        ),
+        ("n1",),
+        "n1, leader of term 2, committed index 1 of term 1",
+    ),
+    "all voters have an entry of an earlier term, but not a server that has noted no membership": (
+        CommitOnQuorum,
+        commit_inherited(
+            ("disk", "n3", []), *(("membership", node, ("n1", "n2"), (), ()) for node in ("n1", "n2"))
+        ),
         ("n1",),
         "n1, leader of term 2, committed index 1 of term 1",
     ),
@@ -312,6 +322,7 @@ BROKEN: dict[str, Broken] = {
         commit_inherited(
             ("disk", "n3", []),
             ("membership", "n1", ("n1", "n2"), (), ()),
+            ("membership", "n2", ("n1", "n2"), (), ()),
             ("membership", "n3", VOTERS, (), ()),
         ),
         ("n1",),
@@ -526,6 +537,22 @@ LEGAL: dict[str, tuple[type[Invariant], list[Event]]] = {
     "an entry of an earlier term is stored on every server (Raft §5.4.2), and one has a later term": (
         CommitOnQuorum,
         commit_inherited(("vote", "n3", 3, None)),
+    ),
+    "the servers disagree about the voters, but all of them have that entry": (
+        CommitOnQuorum,
+        commit_inherited(("membership", "n1", ("n1", "n2"), (), ()), ("membership", "n3", VOTERS, (), ())),
+    ),
+    "only a server that never heard of its committed removal lacks that entry": (
+        CommitOnQuorum,
+        [
+            ("membership", "n3", VOTERS, (), ()),
+            *(("membership", node, ("n1", "n2"), (), ()) for node in ("n1", "n2")),
+            *COMMITTED[:-1],
+            ("committed", "n1", 1, 1),
+            *(("vote", node, 2, "n2") for node in ("n1", "n2")),
+            ("led", "n2", 2),
+            ("committed", "n2", 2, 2),
+        ],
     ),
     "only a learner lacks that entry": (
         CommitOnQuorum,
