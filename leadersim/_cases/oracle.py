@@ -6,7 +6,8 @@ restarts. Such invariants have found more mutants than any change to the generat
 checked for linearizability.
 
 A missed recovery deadline counts only if the same case recovers without its faults, and still does not
-recover with them under a much longer deadline. The generator's deadlines therefore need not be accurate.
+recover with them under a much longer deadline. The generator's deadlines therefore need not be accurate. A
+case with a steady phase has settings and hardware that must elect a leader, so it needs only the second test.
 
 Runs are limited by engine steps, which a busy loop would use up unnoticed. For that reason a run always
 finishes its last instant, and a healed cluster without a leader gets extra steps.
@@ -199,11 +200,12 @@ def confirmed(trial: Trial, outcome: Attempt, confirm: bool = True) -> Confirmat
     case = trial.case
     steps = trial.steps
     finding = None if outcome.broken_assumption else first_finding(outcome)
-    if finding is None or not may_need_more_time(case, finding.property):
+    if finding is None or finding.property not in LIVENESS_PROPERTIES:
         return Confirmation(finding)
     # The settings are to blame if they elect no leader without faults, even if `convergence` is ignored.
     ignore = tuple(name for name in trial.ignore if name != "convergence")
-    if finding.property not in COUNT_WITHOUT_FAULTS and any(
+    may_blame_settings = finding.property not in COUNT_WITHOUT_FAULTS and "steady" not in case["liveness"]
+    if may_blame_settings and any(
         first_finding(run_trial(Trial(variant, steps, ignore=ignore)))
         for variant in _fault_free_variants(case)
     ):
@@ -249,14 +251,6 @@ def _fault_free_variants(case: Case) -> Iterator[dict[str, Any]]:
             "faults": [],
             "liveness": {**case["liveness"], "crash": "minority with the leader"},
         }
-
-
-def may_need_more_time(case: Case, broken_property: str) -> bool:
-    """Return whether a longer deadline could remove the violation.
-
-    A test case with a steady phase already has an ample deadline.
-    """
-    return broken_property in LIVENESS_PROPERTIES and "steady" not in case["liveness"]
 
 
 def with_extended_deadline(case: Case) -> dict[str, Any]:

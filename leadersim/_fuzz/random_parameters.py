@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator
+from collections.abc import Collection, Iterator, Sequence
 from dataclasses import Field, fields, replace
 from functools import cache
 from math import sqrt
@@ -101,21 +101,49 @@ class ParameterSampler:
     def list_options(self) -> list[Any]:
         """Return the default settings with one flag or choice changed, once for each of its other values.
 
-        A value may need a second flag or choice, either to be valid and have an effect, or so that the
-        protocol guarantees a leader. For example, Raft's `reads: lease` comes with `voter_stickiness`.
+        The setting that it `requires` is changed too. A value may also need a second flag or choice, either
+        to be valid or so that the protocol guarantees a leader. For example, Raft's `reads: lease` comes with
+        `voter_stickiness`.
         """
         options = []
         for field in self._fields:
             for value in _list_other_values(field, self.default):
-                alone = replace(self.default, **{field.name: value})
+                candidates = []
+                for settings in self._meet_requirement(replace(self.default, **{field.name: value}), field):
+                    candidates += [settings, *self._switched(settings)]
                 usable = []
-                for settings in (alone, *self._switched(alone)):
-                    has_value = getattr(settings, field.name) == value and field in effective_fields(settings)
-                    if has_value and self.is_valid(settings):
+                for settings in candidates:
+                    has_value = getattr(settings, field.name) == value
+                    if has_value and settings == self._as_written(settings) and self.is_valid(settings):
                         usable.append(settings)
                 electing = [each for each in usable if "convergence" not in self.spec.find_unguaranteed(each)]
                 options += (electing or usable)[:1]
         return options
+
+    def _meet_requirement(self, current: Any, field: Field[Any]) -> Iterator[Any]:
+        """Yield the settings with each change that gives `field` an effect, or unchanged if it has one."""
+        if field in effective_fields(current):
+            yield current
+            return
+        for required in self._fields:
+            for value in self._list_plain_values(required, current):
+                new = replace(current, **{required.name: value})
+                if field in effective_fields(new):
+                    yield from self._meet_requirement(new, required)
+
+    def _list_plain_values(self, field: Field[Any], current: object) -> Sequence[object]:
+        """Return values that switch a setting on or off. The protocol's rules may refuse some of them."""
+        unit = field.metadata["unit"]
+        if unit == "count":
+            return (*COUNTS, field.metadata["minimum"] or 0)
+        if unit == "bytes":
+            return (1 << 20, 0)
+        if unit in ("duration", "rate"):
+            timeouts = sorted(timeouts_of(self.spec, self.default))
+            return (*timeouts, _whole_us(timeouts[0] / 2), 2 * timeouts[-1], 0)
+        if unit == "ratio":
+            return (0.1, 1.0, 0.0)
+        return _list_other_values(field, current)
 
     def for_steps(self, current: Any, rng: Stream) -> Any:
         """Return the settings, changed so that few steps reach much of the protocol.

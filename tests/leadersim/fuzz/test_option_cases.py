@@ -29,6 +29,27 @@ class ResigningParameters(Parameters):
     hold: int = parameter(60 * SECOND, "duration", "Time until a leader resigns.", kind="hold_time")
 
 
+@dataclass(frozen=True)
+class BatchingParameters(lease.Parameters):
+    batch: int = parameter(0, "count", "Replies that are checked together; 0 is off.", minimum=0)
+    checksums: bool = parameter(False, "flag", "Check each reply.", requires="batch")
+
+
+@dataclass(frozen=True)
+class LingeringParameters(lease.Parameters):
+    batching: bool = parameter(False, "flag", "Check several replies together.")
+    linger: int = parameter(0, "duration", "Wait for more replies; 0 is off.", minimum=0, requires="batching")
+    checksums: bool = parameter(False, "flag", "Check each reply.", requires="linger")
+
+
+class StartsLate(lease.Contender):
+    parameters: Parameters
+
+    def start(self) -> None:
+        delay_ns = 10 * self.parameters.ttl if self.parameters.checksums else 0
+        self.host.timer("verify", super().start).set(delay_ns)
+
+
 class RejectsEveryGrant(lease.Contender):
     parameters: Parameters
 
@@ -39,6 +60,9 @@ class RejectsEveryGrant(lease.Contender):
 
 DEAD_OPTION = replace(with_process(lease.SPEC, RejectsEveryGrant), parameters=Parameters)
 RESIGNING = replace(DEAD_OPTION, parameters=ResigningParameters)
+NEEDS_COUNT = replace(DEAD_OPTION, parameters=BatchingParameters)
+NEEDS_DURATION = replace(DEAD_OPTION, parameters=LingeringParameters)
+SLOW_OPTION = replace(with_process(lease.SPEC, StartsLate), parameters=Parameters)
 
 
 def list_raft_options(*keep: str) -> list[dict[str, object]]:
@@ -68,6 +92,15 @@ def test_an_option_with_which_nobody_leads_fails_the_search(monkeypatch: pytest.
 
 def test_a_dead_option_fails_even_if_leaders_resign_on_purpose() -> None:
     assert list_violations(f"{__name__}:RESIGNING") == ["convergence"]
+
+
+@pytest.mark.parametrize("spec", ["NEEDS_COUNT", "NEEDS_DURATION"])
+def test_a_dead_option_fails_even_if_it_requires_a_setting_that_is_zero(spec: str) -> None:
+    assert list_violations(f"{__name__}:{spec}") == ["convergence"]
+
+
+def test_an_option_that_only_delays_the_first_leader_passes() -> None:
+    assert list_violations(f"{__name__}:SLOW_OPTION") == []
 
 
 @pytest.mark.slow
