@@ -302,7 +302,7 @@ class CommitOnQuorum(LogInvariant):
             self._newest_commit = index, entry
 
     def _can_be_elected(self, server: str) -> bool:
-        """Return whether a server has saved all that was committed before the commit that is being checked."""
+        """Return whether a server has saved every entry that was committed before the current commit."""
         return self._newest_commit is None or _holds(self.view.durable_log(server), *self._newest_commit)
 
     def _is_on_every_voter(self, leader: str, term: int, index: int, entry: Entry) -> bool:

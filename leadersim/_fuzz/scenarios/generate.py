@@ -284,7 +284,7 @@ class CaseGenerator:
         if then is Then.RESTART:
             faults.append({"at": us(end_ns + gap_ns), **instant_restart(context, "a server")})
 
-        # Nothing excuses a missing leader before a steady phase, so the deadline must not have been cut short.
+        # Nothing excuses a missing leader before a steady phase, so a deadline must not be cut short.
         must_stay = then is Then.STAY and within_ns < long_ns and not config.resigns
         if must_stay and fault is CALM:
             header = self._header(number, start_ns, within_ns, steady=long_ns)
