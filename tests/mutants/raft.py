@@ -17,7 +17,7 @@ from unittest.mock import patch
 
 from protocols.api import MS, Entry, Host, NodeId, ProtocolSpec
 from protocols.common.client_sessions import NOOP
-from protocols.common.quorum import committed_index, majority
+from protocols.common.quorum import majority
 from protocols.raft import make_spec, server
 from protocols.raft.log import HardState
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVote, RequestVoteReply
@@ -332,7 +332,7 @@ class OldTermCommitted(Raft):
     """An entry of an earlier term is committed by counting copies (PySyncObj 169)."""
 
     def advance_commit_index(self) -> None:
-        index = committed_index(self.progress.match_index.values())
+        index = self.configuration.committed_index(self.progress.match_index)
         if index > self.commit_index:
             self.commit(index)
 

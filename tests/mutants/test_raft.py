@@ -13,6 +13,7 @@ from protocols.raft import SPEC
 from tests.mutants.patching import without_invariants
 from tests.mutants.raft import Story
 from tests.mutants.raft_switches import CASES, MUTANTS
+from tests.support.raft import figure_8_c
 
 
 @pytest.mark.parametrize(("number", "story", "right", "wrong"), CASES)
@@ -23,3 +24,9 @@ def test_the_story_distinguishes_the_mutant_from_raft(
     assert story(SPEC) == right
     with without_invariants():
         assert story(MUTANTS[number]) == wrong
+
+
+def test_commit_on_quorum_finds_the_commit_of_figure_8() -> None:
+    """The invariant allows some commits of an entry of an earlier term, but not this one."""
+    with pytest.raises(AssertionError, match="commit_on_quorum"):
+        figure_8_c(MUTANTS["R11"])
