@@ -264,7 +264,7 @@ class NeedlessTruncation(LogInvariant):
 
 
 class CommitOnQuorum(LogInvariant):
-    """A committed entry is durable on a majority of the servers (Raft §5.3, §5.4, Figure 2).
+    """A committed entry is durable on a majority, or on all voters if its term is an earlier one (Raft §5.4).
 
     Servers must write to stable storage before they reply. This invariant fires at the moment of a commit
     that counted too few replies, or replies sent before the fsync, long before a crash would expose the loss.
@@ -293,8 +293,11 @@ class CommitOnQuorum(LogInvariant):
         """Check the entry's term, and that a majority of each voter set has the entry on disk."""
         term = self.history.leading.get(node, entry.term)
         is_inherited = entry.term != term and self.view.durable_vote(node) is not None
-        if is_inherited and not self._is_on_every_voter(node, term, index, entry):
-            evidence = f"{node}, leader of term {term}, committed index {index} of term {entry.term}"
+        if is_inherited and (lack := self._describe_lagging_voter(node, term, index, entry)):
+            evidence = (
+                f"{node}, leader of term {term}, committed index {index} of the earlier term {entry.term}, "
+                f"which can still be overwritten because {lack}"
+            )
             self.report((node, index), (node,), evidence)
         for voters in self.history.voters.get(node, (self.view.servers,)):
             self._count(node, index, entry, voters)
@@ -305,18 +308,19 @@ class CommitOnQuorum(LogInvariant):
         """Return whether a server has saved every entry that was committed before the current commit."""
         return self._newest_commit is None or _holds(self.view.durable_log(server), *self._newest_commit)
 
-    def _is_on_every_voter(self, leader: str, term: int, index: int, entry: Entry) -> bool:
-        """Return whether the voters of every possible leader have saved the entry and the term."""
+    def _describe_lagging_voter(self, leader: str, term: int, index: int, entry: Entry) -> str:
+        """Return which voter of a possible leader has not saved the entry or the term, or "" if all have."""
         voters: set[str] = set()
         for server in self.view.servers:
             if server == leader or self._can_be_elected(server):
                 voters.update(*self.history.voters.get(server, (self.view.servers,)))
-        for voter in voters:
+        for voter in sorted(voters):
+            if not _holds(self.view.durable_log(voter), index, entry):
+                return f"{voter} has not saved it"
             vote = self.view.durable_vote(voter)
-            has_term = vote is not None and vote[0] >= term
-            if not (has_term and _holds(self.view.durable_log(voter), index, entry)):
-                return False
-        return True
+            if vote is None or vote[0] < term:
+                return f"{voter} has not saved term {term}"
+        return ""
 
     def _count(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
         # This runs at every commit, so it inlines `_holds` and stops as soon as it has a majority.

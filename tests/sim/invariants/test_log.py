@@ -39,6 +39,9 @@ INHERITED: list[Event] = [
     ("committed", "n1", 1, 2),
 ]
 VOTERS = ("n1", "n2", "n3")
+OVERWRITABLE = (
+    "n1, leader of term 2, committed index 1 of the earlier term 1, which can still be overwritten because"
+)
 
 
 def commit_inherited(*differences: Event) -> list[Event]:
@@ -293,13 +296,13 @@ BROKEN: dict[str, Broken] = {
         CommitOnQuorum,
         commit_inherited(("disk", "n3", [])),
         ("n1",),
-        "n1, leader of term 2, committed index 1 of term 1",
+        f"{OVERWRITABLE} n3 has not saved it",
     ),
     "all have an entry of an earlier term, but one would still obey an earlier leader": (
         CommitOnQuorum,
         commit_inherited(("vote", "n3", 1, None)),
         ("n1",),
-        "n1, leader of term 2, committed index 1 of term 1",
+        f"{OVERWRITABLE} n3 has not saved term 2",
     ),
     "an outgoing voter of a joint configuration lacks an entry of an earlier term": (
         CommitOnQuorum,
@@ -307,7 +310,7 @@ BROKEN: dict[str, Broken] = {
             ("disk", "n3", []), *(("membership", node, ("n1", "n2"), VOTERS, ()) for node in VOTERS)
         ),
         ("n1",),
-        "n1, leader of term 2, committed index 1 of term 1",
+        f"{OVERWRITABLE} n3 has not saved it",
     ),
     "all voters have an entry of an earlier term, but not a server that has noted no membership": (
         CommitOnQuorum,
@@ -315,7 +318,7 @@ BROKEN: dict[str, Broken] = {
             ("disk", "n3", []), *(("membership", node, ("n1", "n2"), (), ()) for node in ("n1", "n2"))
         ),
         ("n1",),
-        "n1, leader of term 2, committed index 1 of term 1",
+        f"{OVERWRITABLE} n3 has not saved it",
     ),
     "all voters have an entry of an earlier term, but not a server that does not know of its removal": (
         CommitOnQuorum,
@@ -326,7 +329,7 @@ BROKEN: dict[str, Broken] = {
             ("membership", "n3", VOTERS, (), ()),
         ),
         ("n1",),
-        "n1, leader of term 2, committed index 1 of term 1",
+        f"{OVERWRITABLE} n3 has not saved it",
     ),
     "a commit before the followers' fsync": (
         CommitOnQuorum,
