@@ -38,6 +38,7 @@ class Argument(Enum):
     FSYNC = auto()
     HEALTH_CHECK = auto()
     JOBS = auto()
+    KEEP = auto()
     MEMBERS = auto()
     OUT = auto()
     OVERRIDES = auto()

@@ -6,6 +6,7 @@ from collections.abc import Iterator, Set
 
 from analysis.formatting import format_duration
 from leadersim._fuzz.evidence import RECOVERY, Evidence
+from leadersim._fuzz.random_parameters import ParameterSampler
 from leadersim._fuzz.search import FuzzStats, FuzzTarget
 from leadersim._fuzz.service_results import Coverage
 from protocols.api import SECOND, Assumptions, ProtocolSpec
@@ -54,7 +55,23 @@ def describe_pass(
         parts["Ignored"] = f"Violations of {join_words(target.ignore)} were ignored."
     if target.keep:
         parts["Not varied"] = f"The search did not vary {join_words(target.keep)}."
+    if untried := _describe_untried(target):
+        parts["Not tried"] = untried
     return tuple(parts.items())
+
+
+def _describe_untried(target: FuzzTarget) -> str:
+    """Return which flags and choices have no test case of their own, or "" if all have one."""
+    options = []
+    for name, value in ParameterSampler(target.spec, target.keep).list_untried_options():
+        written = str(value).lower() if isinstance(value, bool) else value
+        options.append(f"`{name}: {written}`")
+    if not options:
+        return ""
+    return (
+        f"The search did not check that a leader is elected with {join_words(options, 'or')}, because it "
+        "found no settings with which the protocol accepts that."
+    )
 
 
 def _list_tried(evidence: Evidence) -> Iterator[str]:

@@ -4,7 +4,8 @@ from __future__ import annotations
 
 from collections.abc import Collection, Iterator, Sequence
 from dataclasses import Field, fields, replace
-from functools import cache
+from functools import cache, cached_property
+from itertools import chain
 from math import sqrt
 from typing import Any
 
@@ -20,6 +21,8 @@ NODES = (2, 3, 3, 3, 4, 5)
 NEVER_SAMPLED = ("unsafe", "write_interval")
 SPREAD = 2.5
 """The factor by which tightened durations may differ from their middle."""
+COMPANIONS_MAX = 2
+"""The most flags and choices that are changed to make another one valid. All combinations are checked."""
 LARGE_COUNT = 50
 """A limit with at least this default is out of the reach of a few hundred steps."""
 
@@ -99,26 +102,40 @@ class ParameterSampler:
         return current
 
     def list_options(self) -> list[Any]:
-        """Return the default settings with one flag or choice changed, once for each of its other values.
+        """Return the default settings with one flag or choice changed, once for each of its other values."""
+        return [settings for settings in self._options.values() if settings is not None]
 
-        The setting that it `requires` is changed too. A value may also need a second flag or choice, either
-        to be valid or so that the protocol guarantees a leader. For example, Raft's `reads: lease` comes with
-        `voter_stickiness`.
-        """
-        options = []
+    def list_untried_options(self) -> list[tuple[str, object]]:
+        """Return the name and value of each flag or choice for which `list_options` has no valid settings."""
+        return [option for option, settings in self._options.items() if settings is None]
+
+    @cached_property
+    def _options(self) -> dict[tuple[str, object], Any]:
+        options = {}
         for field in self._fields:
             for value in _list_other_values(field, self.default):
-                candidates = []
-                for settings in self._meet_requirement(replace(self.default, **{field.name: value}), field):
-                    candidates += [settings, *self._switched(settings)]
-                usable = []
-                for settings in candidates:
-                    has_value = getattr(settings, field.name) == value
-                    if has_value and settings == self._as_written(settings) and self.is_valid(settings):
-                        usable.append(settings)
-                electing = [each for each in usable if "convergence" not in self.spec.find_unguaranteed(each)]
-                options += (electing or usable)[:1]
+                options[field.name, value] = self._find_nearest(field, value)
         return options
+
+    def _find_nearest(self, field: Field[Any], value: object) -> Any:
+        """Return the valid settings nearest to the defaults in which `value` has an effect, or None.
+
+        The setting that it `requires` is changed too, and up to `COMPANIONS_MAX` other flags or choices.
+        Settings with which the protocol guarantees a leader are preferred. For example, Raft's `reads: lease`
+        comes with `voter_stickiness`.
+        """
+        usable = []
+        candidates = list(self._meet_requirement(replace(self.default, **{field.name: value}), field))
+        for companions in range(COMPANIONS_MAX + 1):
+            if companions:
+                candidates = list(chain.from_iterable(map(self._switched, candidates)))
+            for settings in candidates:
+                has_value = getattr(settings, field.name) == value
+                if has_value and self.is_valid(settings) and settings == self._as_written(settings):
+                    if "convergence" not in self.spec.find_unguaranteed(settings):
+                        return settings
+                    usable.append(settings)
+        return usable[0] if usable else None
 
     def _meet_requirement(self, current: Any, field: Field[Any]) -> Iterator[Any]:
         """Yield the settings with each change that gives `field` an effect, or unchanged if it has one."""

@@ -33,7 +33,7 @@ from leadersim._steps.replay import Replay
 from protocols import registry
 from sim.attempt import EXCEPTION
 from sim.errors import UserError
-from sim.interface import is_command_line
+from sim.interface import Argument, is_command_line
 from sim.shell import path_argument, quoted
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
@@ -346,7 +346,19 @@ class FuzzResult(HasVerdict, Displayable):
         elif is_command_line():
             advice = "With --verbose, the replay also shows every saved record and sent message."
             steps.append(NextStep("next", advice))
-        return steps
+        return [*steps, *self._advise_on_option()]
+
+    def _advise_on_option(self) -> Iterator[NextStep]:
+        """Name the settings with which nobody leads, if shrinking has left any of those that were changed."""
+        if self.counterexample is None or not self.counterexample._never_elects:
+            return
+        changed = self.counterexample.case["protocol"].keys() - {"name"}
+        if settings := [name for name in self.scenario["protocol"] if name in changed]:
+            advice = (
+                f"Nobody leads once the search changes {join_words(settings)}. If that is intended, use "
+                f"{Argument.KEEP} to leave the setting at its default."
+            )
+            yield NextStep("next", advice)
 
     def _command_for_file(self, verb: str) -> str:
         """Return a command that reads the counterexample, or "" if only this process knows the protocol."""

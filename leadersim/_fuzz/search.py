@@ -110,6 +110,14 @@ class Counterexample(Trial):
     number: int
     finding: CaseFinding
 
+    @property
+    def _never_elects(self) -> bool:
+        """Whether this is a generated scenario that has no leader although it has no faults."""
+        if self.source or has_steps(self.case) or self.finding.property != "convergence":
+            return False
+        stays_down = {"crash", "isolate"} & self.case["liveness"].keys()
+        return not (self.case["faults"] or stays_down)
+
 
 @dataclass(frozen=True, slots=True)
 class FuzzTarget:

@@ -85,10 +85,7 @@ class LivenessPhase:
         # Without clients, a leader commits only when it is elected, which may have been before healing.
         is_idle = set(world.group.clients) <= set(self._unavailable)
         if not (self._served or (is_idle and self._leader_has_served())):
-            exceptions = f" except {', '.join(self._unavailable)}" if self._unavailable else ""
-            world.report(
-                "convergence", world.servers, f"no leader served after everything{exceptions} was healed"
-            )
+            world.report("convergence", world.servers, self._describe_missing_leader())
         world.checks |= {"convergence": True, "lasting_split": True}
         self._check_split_brain()
         self._check_catch_up()
@@ -191,6 +188,13 @@ class LivenessPhase:
             self._served = world.leading_term(node) == term and node == self._leader()
 
     # Final checks -------------------------------------------------------------------------------
+
+    def _describe_missing_leader(self) -> str:
+        if self._unavailable:
+            return f"no leader served after everything except {', '.join(self._unavailable)} was healed"
+        if self._world.scenario.faults:
+            return "no leader served after everything was healed"
+        return "no leader served, although there were no faults"
 
     def _leader_has_served(self) -> bool:
         world = self._world

@@ -2,12 +2,13 @@
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import dataclass, replace
 
 import pytest
 
 import leadersim
-from leadersim._fuzz import fuzzer
+from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.random_parameters import ParameterSampler
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, run_family
@@ -42,6 +43,17 @@ class LingeringParameters(lease.Parameters):
     checksums: bool = parameter(False, "flag", "Check each reply.", requires="linger")
 
 
+@dataclass(frozen=True)
+class SigningParameters(Parameters):
+    keys: bool = parameter(False, "flag", "Exchange keys.")
+    signatures: bool = parameter(False, "flag", "Sign each reply.")
+
+
+def check_signing(parameters: SigningParameters) -> Iterator[str]:
+    if parameters.checksums and not (parameters.keys and parameters.signatures):
+        yield "checksums need keys and signatures"
+
+
 class StartsLate(lease.Contender):
     parameters: Parameters
 
@@ -62,6 +74,7 @@ DEAD_OPTION = replace(with_process(lease.SPEC, RejectsEveryGrant), parameters=Pa
 RESIGNING = replace(DEAD_OPTION, parameters=ResigningParameters)
 NEEDS_COUNT = replace(DEAD_OPTION, parameters=BatchingParameters)
 NEEDS_DURATION = replace(DEAD_OPTION, parameters=LingeringParameters)
+NEEDS_TWO_FLAGS = replace(DEAD_OPTION, parameters=SigningParameters, check=check_signing)
 SLOW_OPTION = replace(with_process(lease.SPEC, StartsLate), parameters=Parameters)
 
 
@@ -81,11 +94,11 @@ def list_violations(protocol: str) -> list[str]:
 @pytest.mark.slow
 def test_an_option_with_which_nobody_leads_fails_the_search(monkeypatch: pytest.MonkeyPatch) -> None:
     """It fails right after the opening cases, and its counterexample passes once the option works."""
-    monkeypatch.setattr(fuzzer, "MORE_CASES", 0)
     found = leadersim.fuzz(f"{__name__}:DEAD_OPTION", cases=GROUP_SIZE + 1, seed=7)
 
     assert found.findings[0].fields["property"] == "convergence"
     assert found.scenario["protocol"]["checksums"] is True
+    assert "changes checksums" in " ".join(str(found).split())
     monkeypatch.delattr(RejectsEveryGrant, "on_granted")
     assert leadersim.run(found.scenario).verdict.ok
 
@@ -94,11 +107,18 @@ def test_a_dead_option_fails_even_if_leaders_resign_on_purpose() -> None:
     assert list_violations(f"{__name__}:RESIGNING") == ["convergence"]
 
 
-@pytest.mark.parametrize("spec", ["NEEDS_COUNT", "NEEDS_DURATION"])
-def test_a_dead_option_fails_even_if_it_requires_a_setting_that_is_zero(spec: str) -> None:
+@pytest.mark.parametrize("spec", ["NEEDS_COUNT", "NEEDS_DURATION", "NEEDS_TWO_FLAGS"])
+def test_a_dead_option_fails_even_if_it_needs_other_settings(spec: str) -> None:
     assert list_violations(f"{__name__}:{spec}") == ["convergence"]
 
 
+def test_a_pass_names_the_option_that_had_no_valid_settings() -> None:
+    target = FuzzTarget(f"{__name__}:NEEDS_TWO_FLAGS", keep=("keys",))
+
+    assert "`checksums: true`" in dict(describe_pass(target, FuzzStats(), None))["Not tried"]
+
+
+@pytest.mark.slow
 def test_an_option_that_only_delays_the_first_leader_passes() -> None:
     assert list_violations(f"{__name__}:SLOW_OPTION") == []
 
