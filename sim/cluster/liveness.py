@@ -20,9 +20,10 @@ from sim.trace.wording import join_words
 class LivenessPhase:
     """Heals the cluster, and checks the liveness properties if a quorum is available."""
 
-    def __init__(self, world: World, liveness: Liveness) -> None:
+    def __init__(self, world: World, liveness: Liveness, has_faults: bool) -> None:
         self._world = world
         self._liveness = liveness
+        self._has_faults = has_faults
         self._begin_ns = liveness.heal_at_ns + liveness.settle_ns
         self._half_within_ns = liveness.within_ns // 2
         self._served = False  # whether a leader has served since healing
@@ -192,7 +193,7 @@ class LivenessPhase:
     def _describe_missing_leader(self) -> str:
         if self._unavailable:
             return f"no leader served after everything except {', '.join(self._unavailable)} was healed"
-        if self._world.scenario.faults:
+        if self._has_faults:
             return "no leader served after everything was healed"
         return "no leader served, although there were no faults"
 
