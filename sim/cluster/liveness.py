@@ -20,9 +20,10 @@ from sim.trace.wording import join_words
 class LivenessPhase:
     """Heals the cluster, and checks the liveness properties if a quorum is available."""
 
-    def __init__(self, world: World, liveness: Liveness) -> None:
+    def __init__(self, world: World, liveness: Liveness, has_faults: bool) -> None:
         self._world = world
         self._liveness = liveness
+        self._has_faults = has_faults
         self._begin_ns = liveness.heal_at_ns + liveness.settle_ns
         self._half_within_ns = liveness.within_ns // 2
         self._served = False  # whether a leader has served since healing
@@ -85,10 +86,7 @@ class LivenessPhase:
         # Without clients, a leader commits only when it is elected, which may have been before healing.
         is_idle = set(world.group.clients) <= set(self._unavailable)
         if not (self._served or (is_idle and self._leader_has_served())):
-            exceptions = f" except {', '.join(self._unavailable)}" if self._unavailable else ""
-            world.report(
-                "convergence", world.servers, f"no leader served after everything{exceptions} was healed"
-            )
+            world.report("convergence", world.servers, self._describe_missing_leader())
         world.checks |= {"convergence": True, "lasting_split": True}
         self._check_split_brain()
         self._check_catch_up()
@@ -191,6 +189,13 @@ class LivenessPhase:
             self._served = world.leading_term(node) == term and node == self._leader()
 
     # Final checks -------------------------------------------------------------------------------
+
+    def _describe_missing_leader(self) -> str:
+        if self._unavailable:
+            return f"no leader served after everything except {', '.join(self._unavailable)} was healed"
+        if self._has_faults:
+            return "no leader served after everything was healed"
+        return "no leader served, although there were no faults"
 
     def _leader_has_served(self) -> bool:
         world = self._world

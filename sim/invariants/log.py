@@ -264,7 +264,7 @@ class NeedlessTruncation(LogInvariant):
 
 
 class CommitOnQuorum(LogInvariant):
-    """A committed entry is durable on a majority of the servers (Raft §5.3, §5.4, Figure 2).
+    """A committed entry is durable on a majority, or on all voters if its term is an earlier one (Raft §5.4).
 
     Servers must write to stable storage before they reply. This invariant fires at the moment of a commit
     that counted too few replies, or replies sent before the fsync, long before a crash would expose the loss.
@@ -272,39 +272,55 @@ class CommitOnQuorum(LogInvariant):
     earlier ones. A follower's commit is checked only if it is the first at that index.
 
     In protocols with votes, the entry must also be from the leader's own term, because an older entry can
-    still be overwritten although a majority has it (Figure 8). The exception is an entry that every server
-    has (§5.4.2), since no server without it is left to win an election. That needs two more conditions:
+    still be overwritten although a majority has it (Figure 8). The exception is an entry that every voter
+    has (§5.4.2), since no voter without it is left to win an election:
 
-    - Every voter has saved the leader's term or a later one. Otherwise a delayed message from an earlier
-      leader could still replace the entry.
-    - The membership is not changing. Otherwise a server that this leader no longer counts could be elected.
+    - Every voter must also have saved the leader's term or a later one. Otherwise a delayed message from an
+      earlier leader could still replace the entry.
+    - While the membership changes, the servers disagree about who votes. The voters are therefore all those
+      that the leader counts, or any server that could still be elected. A server that lacks a committed entry
+      cannot be elected (§5.4.1), so a removed server no longer matters once its removal is committed.
+
+    These conditions do not prove the commit safe, because messages in flight are not examined. A delayed
+    message from a leader of a later term could still replace the entry, and one with a new configuration
+    could make another server a voter. `leader_completeness` and `committed_immutable` report the loss then.
     """
 
     name = "commit_on_quorum"
+    _newest_commit: tuple[int, Entry] | None = None  # the index and the entry
 
     def on_decided(self, node: str, index: int, entry: Entry) -> None:
         """Check the entry's term, and that a majority of each voter set has the entry on disk."""
         term = self.history.leading.get(node, entry.term)
         is_inherited = entry.term != term and self.view.durable_vote(node) is not None
-        if is_inherited and not self._is_on_every_voter(node, term, index, entry):
-            evidence = f"{node}, leader of term {term}, committed index {index} of term {entry.term}"
+        if is_inherited and (lack := self._describe_lagging_voter(node, term, index, entry)):
+            evidence = (
+                f"{node}, leader of term {term}, committed index {index} of the earlier term {entry.term}, "
+                f"which can still be overwritten because {lack}"
+            )
             self.report((node, index), (node,), evidence)
         for voters in self.history.voters.get(node, (self.view.servers,)):
             self._count(node, index, entry, voters)
+        if index == self.history.commits.last:
+            self._newest_commit = index, entry
 
-    def _is_on_every_voter(self, leader: str, term: int, index: int, entry: Entry) -> bool:
-        """Return whether all servers agree on the voters, and each voter has saved the entry and the term."""
-        voter_sets = self.history.voters.get(leader, (self.view.servers,))
-        is_joint = len(voter_sets) > 1
-        is_disputed = any(other != voter_sets for other in self.history.voters.values())
-        if is_joint or is_disputed:
-            return False
-        for voter in voter_sets[0]:
+    def _can_be_elected(self, server: str) -> bool:
+        """Return whether a server has saved every entry that was committed before the current commit."""
+        return self._newest_commit is None or _holds(self.view.durable_log(server), *self._newest_commit)
+
+    def _describe_lagging_voter(self, leader: str, term: int, index: int, entry: Entry) -> str:
+        """Return which voter of a possible leader has not saved the entry or the term, or "" if all have."""
+        voters: set[str] = set()
+        for server in self.view.servers:
+            if server == leader or self._can_be_elected(server):
+                voters.update(*self.history.voters.get(server, (self.view.servers,)))
+        for voter in sorted(voters):
+            if not _holds(self.view.durable_log(voter), index, entry):
+                return f"{voter} has not saved it"
             vote = self.view.durable_vote(voter)
-            has_term = vote is not None and vote[0] >= term
-            if not (has_term and _holds(self.view.durable_log(voter), index, entry)):
-                return False
-        return True
+            if vote is None or vote[0] < term:
+                return f"{voter} has not saved term {term}"
+        return ""
 
     def _count(self, node: str, index: int, entry: Entry, servers: tuple[str, ...]) -> None:
         # This runs at every commit, so it inlines `_holds` and stops as soon as it has a majority.
