@@ -11,6 +11,7 @@ from pathlib import Path
 
 from analysis.confidence import Estimate
 from sim.errors import UserError
+from validation.calibration import demo
 from validation.calibration.experiments import Experiment, Found, Row, calibrate, published
 from validation.calibration.measured import OWN, read, third
 from validation.calibration.models import experiment
@@ -81,7 +82,7 @@ def _chosen(names: Sequence[str], data: Path | None, held_out: bool | None) -> l
         groups = [third(group, held_out) for group in groups]
     known = [experiment(group) for group in groups]
     if data is None:
-        known = published() + known
+        known = published() + known + demo.experiments()
     unknown = set(names) - {each.name for each in known}
     if unknown:
         raise UserError(

@@ -238,3 +238,34 @@ def _end(write: Operation) -> float:
     if write.outcome == "fail":
         return -1.0
     return write.completed_at_ns if write.outcome == "ok" else math.inf
+
+
+# The results of the demo -------------------------------------------------------------------------------
+
+
+def availability_share(result: Result) -> float:
+    """Return the metric `availability`."""
+    return _read_metric(result, "availability")
+
+
+def election_ms(result: Result) -> float:
+    """Return the metric `election_time`, which is infinite if nobody was elected."""
+    return (
+        math.inf if result.metrics["election_time"] is None else 1000 * _read_metric(result, "election_time")
+    )
+
+
+def split_brain_ms(result: Result) -> float:
+    """Return for how long two nodes led at once."""
+    return 1000 * _read_metric(result, "split_brain_time")
+
+
+def split_brain_share(result: Result) -> float:
+    """Return 1 if two nodes ever led at once, else 0."""
+    return float(_read_metric(result, "split_brain_incidents") > 0)
+
+
+def _read_metric(result: Result, name: str) -> float:
+    value = result.metrics[name]
+    assert value is not None, f"the run has no {name}"
+    return value
