@@ -30,7 +30,7 @@ from validation.real.data import (
     summarise,
 )
 
-RUNS = 200
+RUNS = 100
 QUICK_RUNS = 10
 PREDICTION_SEEDS = range(1, 61)
 """The seeds of validation/real/predictions.csv."""

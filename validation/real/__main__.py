@@ -12,11 +12,13 @@ from contextlib import ExitStack
 from pathlib import Path
 from statistics import median
 
-from tabulate import tabulate
+from rich import box
+from rich.console import Console
+from rich.table import Table
 
 from validation.calibration.demo import predict
 from validation.real import programs
-from validation.real.data import PROTOCOLS, Case, Summary, list_cases, read_column, read_table, summarise
+from validation.real.data import PROTOCOLS, Case, Row, Summary, list_cases, read_column, read_table, summarise
 from validation.real.programs import SetupError
 from validation.real.testbed import isolate
 
@@ -68,26 +70,27 @@ def measure(systems: Sequence[str], trials: int) -> None:
 
 def show(system: str, trials: int, predictions: Mapping[Case, Summary]) -> None:
     """Print the predicted and measured results of one system."""
-    table = read_table(OUT / system / "trials.csv")
-    lines = []
+    rows_of_case = read_table(OUT / system / "trials.csv")
+    headers = ["trials", "mean\navailability %", "median\nelection s", "median\noverlap s"]
+    table = Table(
+        system, *headers, box=box.SIMPLE_HEAD, show_edge=False, pad_edge=False, collapse_padding=True
+    )
+    rows: list[Row] = []
     for case, predicted in predictions.items():
         if case.system != system:
             continue
-        if case not in table:
-            lines.append([case.fault, "0"])
+        if case not in rows_of_case:
+            table.add_row(case.fault, "0")
             continue
-        measured = summarise(table[case])
+        rows += rows_of_case[case]
+        measured = summarise(rows_of_case[case])
         availability = f"{100 * predicted.availability:.1f} / {100 * measured.availability:.1f}"
         election = f"{predicted.election_s:.2f} / {measured.election_s:.2f}"
         overlap = f"{predicted.overlap_s:.2f} / {measured.overlap_s:.2f}"
-        lines.append([case.fault, str(len(table[case])), availability, election, overlap])
-    headers = [system, "trials", "mean\navailability %", "median\nelection s", "median\noverlap s"]
-    print("\n" + tabulate(lines, headers, colalign=["left", "right"]))
+        table.add_row(case.fault, str(len(rows_of_case[case])), availability, election, overlap)
+    Console().print("", table)
 
-    rows = []
-    for rows_of_case in table.values():
-        rows += rows_of_case
-    unhealthy = trials * len(lines) - len(rows)
+    unhealthy = trials * table.row_count - len(rows)
     if unhealthy:
         print(f"Trials left out because the system was unhealthy before the fault: {unhealthy}")
     if rows:

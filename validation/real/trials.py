@@ -131,11 +131,14 @@ async def run_lock_trial(
     await wait_for_random_phase()
     fault_s, disabled_until_s = await inject(fault, victim, network)
     client.stop()
+    for contender in contenders:
+        contender.kill()
     store.close()
+    # The store's connections end when the last packets of the contenders have arrived.
+    await asyncio.sleep(1)
 
     changes = []
     for contender in contenders:
-        contender.kill()
         for at_s, state in read_reports(contender):
             if state != "joined":
                 changes.append(RoleChange(at_s, contender.host, is_leading=state == "leading"))
