@@ -2,9 +2,10 @@
 
 from __future__ import annotations
 
-from tools.pictures import fencing, partition
+from tools.pictures import accuracy, fencing, partition
 from tools.pictures.svg import FOLDER
 
 if __name__ == "__main__":
+    (FOLDER / "accuracy.svg").write_text(accuracy.draw(), "utf-8")
     (FOLDER / "fencing.svg").write_text(fencing.draw(), "utf-8")
     (FOLDER / "partition.svg").write_text(partition.draw(partition.compare()), "utf-8")
