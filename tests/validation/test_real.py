@@ -74,7 +74,7 @@ def test_calibration_judges_the_models_by_the_trials(name: str, case: str, runs:
 
 
 def test_trials_that_share_a_fault_do_not_narrow_the_margin_of_error() -> None:
-    """The 100 faults have a standard deviation of 1. Student's t for 99 % and 99 degrees of freedom is 2.63."""
+    """The 100 faults have a standard deviation of 1, and Student's t for a 99 % interval is 2.63."""
     faults = [[-1.0] * 4, [1.0] * 4] * 50
 
     assert demo.find_margin_of_error(faults, np.mean) == pytest.approx(2.63 / math.sqrt(100), rel=0.05)
@@ -92,3 +92,12 @@ def test_a_paused_leader_counts_only_while_it_runs() -> None:
     assert timeline.election_s() == 3
     assert timeline.overlap_s() == pytest.approx(0.2, abs=0.001)
     assert timeline.availability() == pytest.approx(1 - (104.5 - 100.95) / 15, abs=0.0001)
+
+
+@pytest.mark.soak
+def test_the_models_agree_with_all_trials_except_for_the_slow_restart() -> None:
+    failed = []
+    for found in calibrate(demo.experiments(), jobs=1):
+        failed += [(row.series, row.statistic, row.verdict) for row in found.rows if row.verdict != "pass"]
+
+    assert failed == [("lease server-down", "mean", "explained")]
