@@ -536,8 +536,9 @@ protocols:
   zookeeper-ensemble:
     compared_with: [real processes]
     agreement: When the leader is killed or paused, median failover times are within 2 % of those of ZooKeeper 3.8.0.
-      The time that a server takes to change its role was fitted to a separate set of trials. Network partitions were
-      not measured.
+      The time that a server takes to change its role was fitted to a separate set of trials. When the leader is
+      partitioned from the other servers, median failover times are within 1 % of those of ZooKeeper 3.9.3. On a busy
+      machine, that release took 0.5 s to replace a killed leader, where the model takes 0.4 s.
     deviations:
       - *idle-cluster
       - text: Real clients see a longer outage than this protocol reports. The workload's clients try another server
@@ -577,7 +578,8 @@ protocols:
       that measurement. When a znode is deleted, the same clients become leader as with kazoo
       and Curator 5.9.0, within half a second of the real times, and the lock holder does not notice. When the only
       ZooKeeper server is wiped, crashes or is paused, the median time until a Curator client leads again is within 1 s
-      of that of Curator 5.9.0 with ZooKeeper 3.9.3. Other recipes and faults were not measured.
+      of that of Curator 5.9.0 with ZooKeeper 3.9.3. Curator was also measured in the demo's six scenarios. Other recipes
+      and faults were not measured.
     deviations:
       - *idle-service
       - &zookeeper-servers
@@ -630,7 +632,9 @@ protocols:
   lease:
     compared_with: [real processes]
     agreement: The median failover time after the lease holder is killed is within 4 % of that of a real lease stored in
-      PostgreSQL 15.
+      PostgreSQL 15. In the demo's six scenarios, the availability is within 1 percentage point, except that it is 4 points
+      too high when the database is down, because real PostgreSQL needs time to restart. The measured lease loop was our
+      own code.
     deviations:
       - *tcp
       - text: The simulated database is a single server without a standby, so it never fails over.

@@ -85,7 +85,7 @@ def _numbers(title: str, found: Sequence[Found]) -> Figure:
     return figure
 
 
-_MARKERS = {"at least": ">", "at most": "<", "below": "<"}
+_MARKERS = {"at least": ">", "above": ">", "at most": "<", "below": "<"}
 
 
 def _bars(panel: Any, rows: Sequence[Row]) -> None:
