@@ -104,7 +104,7 @@
   that hardly ever happens, but the election is then slower: >-
     figures.needless_per_run["32 deviations"] < 0.1 and figures.median_after_crash.idxmax() == "32 deviations"
   so it can be elected during that lease: not search and "read_lease" in str(search.findings[0])
-  This search found no counterexample: bool(without_lease)
+  This search found no counterexample: bool(no_lease)
 
 7-a-year:
   The short freeze is downtime, but the leader keeps its lease: once.loc["short-freeze"].round().tolist() == [0, 8, 0, 0]
