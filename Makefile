@@ -16,9 +16,8 @@ demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper in six scenar
 
 RUN_TESTS := $(PYTEST) --numprocesses $(WORKERS) --dist worksteal
 
-# The programs that tests start must import the checkout too, and not the installed copy.
 test: .venv/.installed-test ## test the simulator, the protocols, the analysis and the commands (four minutes on two cores)
-	PYTHONPATH="$(CURDIR)" $(RUN_TESTS)
+	$(RUN_TESTS)
 
 slow: .venv/.installed-dev ## run the other tests, except those of pages and the soak (30 minutes on two cores)
 	@[ "$$(uname)" != Linux ] || command -v strace >/dev/null \

@@ -33,6 +33,8 @@ FAST = "not slow and not soak and not browser"
 # Hundreds of programs are started: each would compile all modules anew.
 os.environ.pop("PYTHONDONTWRITEBYTECODE", None)
 sys.dont_write_bytecode = False
+# They must import the checkout, and not the copy that `make test` has installed.
+os.environ["PYTHONPATH"] = os.pathsep.join(filter(None, [str(ROOT), os.environ.get("PYTHONPATH")]))
 os.environ.setdefault("HYPOTHESIS_STORAGE_DIRECTORY", str(ROOT / ".cache" / "hypothesis"))
 os.environ["LEADERSIM_CACHE_DIR"] = str(ROOT / ".cache" / "check")  # and not that of the user
 os.environ["LEADERSIM_COUNTEREXAMPLES"] = ""  # no search may profit from that of another test
@@ -105,9 +107,9 @@ class Golden:
         if self.rewrite:
             path.parent.mkdir(parents=True, exist_ok=True)
             path.write_text(text, encoding="utf-8")
-        assert path.is_file(), f"{path} is missing: pytest --rewrite writes it, and git diff shows it"
+        assert path.is_file(), f"{path} is missing: run this test with --rewrite, and read the diff"
         expected = path.read_text(encoding="utf-8")
-        assert expected == text, f"{path} differs; if that is meant: pytest --rewrite, and explain the diff"
+        assert expected == text, f"{path} differs; if that is meant, run this test with --rewrite"
 
 
 @pytest.fixture

@@ -5,7 +5,7 @@ title: The leader crashes
 description: >-
   The leader crashes and does not come back. This is the baseline from which the other scenarios of the
   comparison are derived. The timeout of 4 s also sets ZooKeeper's tick to 266 ms. With its default tick of
-  2 s, ZooKeeper is no faster than Raft.
+  2 s, ZooKeeper loses most of its lead over Raft.
 warm_up: auto
 duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}

@@ -4,7 +4,7 @@ name: high-latency
 title: The leader crashes, and latency is 100 ms
 description: >-
   The same as crashed-leader, except that every message takes 100 ms instead of 2 ms. Every protocol is
-  down for longer. Their elections take a few round trips more, which is less than they vary between seeds.
+  down for longer. The slower round trips add less to an election than it varies between seeds.
 warm_up: auto
 duration: 15s
 protocol: {name: raft, nodes: 3, timeout: 4s, pre_vote: true, check_quorum: true}
