@@ -120,22 +120,39 @@ class ParameterSampler:
     def _find_nearest(self, field: Field[Any], value: object) -> Any:
         """Return the valid settings nearest to the defaults in which `value` has an effect, or None.
 
-        The setting that it `requires` is changed too, and up to `COMPANIONS_MAX` other flags or choices.
-        Settings with which the protocol guarantees a leader are preferred. For example, Raft's `reads: lease`
-        comes with `voter_stickiness`.
+        The setting that it `requires` is changed too, and up to `COMPANIONS_MAX` other flags or choices. If
+        that is not enough, one number is changed instead. Settings with which the protocol guarantees a
+        leader are preferred. For example, Raft's `reads: lease` comes with `voter_stickiness`.
         """
         usable = []
-        candidates = list(self._meet_requirement(replace(self.default, **{field.name: value}), field))
-        for companions in range(COMPANIONS_MAX + 1):
-            if companions:
-                candidates = list(chain.from_iterable(map(self._switched, candidates)))
-            for settings in candidates:
-                has_value = getattr(settings, field.name) == value
-                if has_value and self.is_valid(settings) and settings == self._as_written(settings):
-                    if "convergence" not in self.spec.find_unguaranteed(settings):
-                        return settings
-                    usable.append(settings)
+        for settings in self._list_neighbours(replace(self.default, **{field.name: value}), field):
+            has_value = getattr(settings, field.name) == value
+            if has_value and self.is_valid(settings) and settings == self._as_written(settings):
+                if "convergence" not in self.spec.find_unguaranteed(settings):
+                    return settings
+                usable.append(settings)
         return usable[0] if usable else None
+
+    def _list_neighbours(self, current: Any, field: Field[Any]) -> Iterator[Any]:
+        """Yield settings in which `field` has an effect, beginning with those that differ least."""
+        nearest = list(self._meet_requirement(current, field))
+        yield from nearest
+        switched = nearest
+        for _ in range(COMPANIONS_MAX):
+            switched = list(chain.from_iterable(map(self._switched, switched)))
+            yield from switched
+        for settings in nearest:
+            yield from self._rescaled(settings)
+
+    def _rescaled(self, current: Any) -> Iterator[Any]:
+        """Yield the settings with one count or duration multiplied or divided, the smallest change first."""
+        for factor in (2, 1 / 2, 4, 1 / 4, 8, 1 / 8):
+            for field in self._fields:
+                old = getattr(current, field.name)
+                if field.metadata["unit"] == "duration" and old:
+                    yield replace(current, **{field.name: _whole_us(factor * old)})
+                elif field.metadata["unit"] == "count" and field.name not in self.sizes:
+                    yield replace(current, **{field.name: round(factor * old)})
 
     def _meet_requirement(self, current: Any, field: Field[Any]) -> Iterator[Any]:
         """Yield the settings with each change that gives `field` an effect, or unchanged if it has one."""

@@ -355,8 +355,9 @@ class FuzzResult(HasVerdict, Displayable):
         changed = self.counterexample.case["protocol"].keys() - {"name"}
         if settings := [name for name in self.scenario["protocol"] if name in changed]:
             advice = (
-                f"Nobody leads once the search changes {join_words(settings)}. If that is intended, use "
-                f"{Argument.KEEP} to leave the setting at its default."
+                f"Nobody leads within the deadline once the search changes {join_words(settings)}. If your "
+                "protocol just waits for longer, declare that wait as a duration parameter. If nobody should "
+                f"lead, use {Argument.KEEP} to leave the setting at its default."
             )
             yield NextStep("next", advice)
 

@@ -54,6 +54,11 @@ def check_signing(parameters: SigningParameters) -> Iterator[str]:
         yield "checksums need keys and signatures"
 
 
+def check_ttl(parameters: Parameters) -> Iterator[str]:
+    if parameters.checksums and parameters.ttl <= Parameters().ttl:
+        yield "checksums need a longer ttl"
+
+
 class StartsLate(lease.Contender):
     parameters: Parameters
 
@@ -75,6 +80,7 @@ RESIGNING = replace(DEAD_OPTION, parameters=ResigningParameters)
 NEEDS_COUNT = replace(DEAD_OPTION, parameters=BatchingParameters)
 NEEDS_DURATION = replace(DEAD_OPTION, parameters=LingeringParameters)
 NEEDS_TWO_FLAGS = replace(DEAD_OPTION, parameters=SigningParameters, check=check_signing)
+NEEDS_LONGER_TTL = replace(DEAD_OPTION, check=check_ttl)
 SLOW_OPTION = replace(with_process(lease.SPEC, StartsLate), parameters=Parameters)
 
 
@@ -107,7 +113,7 @@ def test_a_dead_option_fails_even_if_leaders_resign_on_purpose() -> None:
     assert list_violations(f"{__name__}:RESIGNING") == ["convergence"]
 
 
-@pytest.mark.parametrize("spec", ["NEEDS_COUNT", "NEEDS_DURATION", "NEEDS_TWO_FLAGS"])
+@pytest.mark.parametrize("spec", ["NEEDS_COUNT", "NEEDS_DURATION", "NEEDS_TWO_FLAGS", "NEEDS_LONGER_TTL"])
 def test_a_dead_option_fails_even_if_it_needs_other_settings(spec: str) -> None:
     assert list_violations(f"{__name__}:{spec}") == ["convergence"]
 
