@@ -211,7 +211,7 @@ def test_a_session_of_660_ms_leaves_the_java_client_no_margin() -> None:
 
     assert rule.code == "disconnect-reported-late"
     assert list_unguaranteed(SPEC, **short) == {"exclusive_leadership"}
-    assert list_broken_rules(SPEC, **short | rule.fix) == []
+    assert list_broken_rules(SPEC, **short | dict(rule.fix)) == []
     assert list_broken_rules(SPEC, **longer) == []
     assert list_unguaranteed(SPEC, **longer) == set()
     assert list_broken_rules(SPEC, recipe="kazoo", **short) == []
