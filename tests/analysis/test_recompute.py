@@ -51,8 +51,8 @@ CASES: dict[str, tuple[str, dict[str, Any], str]] = {
         "event == 'handover began'",
     ),
     "instant of split brain": (
-        "zookeeper",
-        {"faults": [PAUSE], "workload": CLIENTS},
+        "etcd",
+        {"protocol": {"name": "etcd", "nodes": 3, "timeout": "2s"}, "faults": [PAUSE], "workload": CLIENTS},
         "split_brain and length == 0",
     ),
     "drift": (

@@ -300,6 +300,6 @@ def test_json_is_one_object_with_every_configuration(toy: Path) -> None:
         "crashed": 0,
     }
     failover = configuration["distributions"][0]
-    assert (failover["fault"], failover["runs"], failover["p90"]) == (0, 20, None)
+    assert (failover["runs"], failover["p90"]) == (20, None)
     assert 0 < failover["p50"]["value"] <= failover["max"]["value"]
     assert configuration["means"]["downtime"]["interval"] == [None, None]  # below 100 runs

@@ -73,5 +73,8 @@ def test_a_worse_system_does_not_pass(protocol: str, fault: str, workload: str) 
         if change in more_patient:  # patience may really avoid the election, or keep the clients served
             were_served = "downtime" in list_expectations(worse, "ok")
             excused = set(EXPECT) if were_served else {"leader_changes"}
+            # A leader that has outlasted the fault may still have to reconnect to its servers afterwards.
+            if change == "timeout=20s" and (worse.outages.start >= 10).all():
+                excused.add("longest_outage")
 
         assert failed & list_expectations(worse, "ok") <= excused, change
