@@ -10,6 +10,7 @@ import gc
 import os
 import signal
 import sys
+from collections.abc import Iterator
 from pathlib import Path
 
 import pytest
@@ -88,12 +89,13 @@ def pytest_collection_finish() -> None:
     gc.freeze()
 
 
-@pytest.hookimpl(trylast=True)
-def pytest_runtest_call() -> None:
+@pytest.hookimpl(hookwrapper=True, tryfirst=True)
+def pytest_runtest_makereport() -> Iterator[None]:
     """Keep leadersim's warnings and notes out of the summary, since these tests provoke them on purpose."""
     if test := current_test.get():
         test.warnings.clear()
         test.excuses.clear()
+    yield
 
 
 class Golden:

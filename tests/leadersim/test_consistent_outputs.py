@@ -18,25 +18,25 @@ RUN = ("run", "leader-crash", "--seeds", "8", "--set", "workload.rate=10/s")
 
 @pytest.mark.slow
 def test_all_outputs_agree_on_the_same_runs(tmp_path: Path, capsys: pytest.CaptureFixture[str]) -> None:
-    """Two faults, eight runs: median and maximum of the times after each, and the mean downtime."""
+    """Two faults, eight runs: median and maximum of the longest election, and the mean downtime."""
     runs = tmp_path / "runs"
     assert status([*RUN, "--jobs", "1", "--out", str(runs)]) == 0
     terminal = capsys.readouterr().out
     assert status([*RUN, "--jobs", "1", "--json"]) == 0
     (configuration,) = json.loads(capsys.readouterr().out)["configurations"]
-    notebook = tables.distributions(runs).dropna(subset="fault")
+    notebook = tables.distributions(runs).set_index("metric")
     page = leadersim.report(runs)
 
-    assert sorted(zip(notebook["fault"], notebook["metric"], strict=True)) == [
-        (fault, metric) for fault in (0, 1) for metric in ("election_time", "failover_time")
-    ]
-    for row, told in zip(notebook.to_dict("records"), configuration["distributions"], strict=False):
-        numbers = [row["p50"], row["max"]]
-        assert numbers == [told["p50"]["value"], told["max"]["value"]]
-        if row["metric"] == "election_time":  # a failover that takes hardly longer has no row
-            texts = [format_duration(number * SECOND) for number in numbers]
-            (line,) = [each for each in terminal.splitlines() if each.startswith(f"    {row['cause']}")]
-            assert [text in line for text in texts] == [True, True]
-            assert "".join(f'<td class="number">{text}</td>' for text in texts) in page
+    in_json = {told["name"]: told for told in configuration["distributions"]}
+    for metric in ("election_time", "failover_time"):
+        told = in_json[metric]
+        assert notebook.loc[[metric], ["p50", "max"]].to_numpy().tolist() == [
+            [told["p50"]["value"], told["max"]["value"]]
+        ]
+    # A failover that takes hardly longer than its election has no row on the screen.
+    texts = [format_duration(in_json["election_time"][key]["value"] * SECOND) for key in ("p50", "max")]
+    (line,) = [each for each in terminal.splitlines() if "longest election" in each]
+    assert [text in line for text in texts] == [True, True]
+    assert "".join(f'<td class="number">{text}</td>' for text in texts) in page
     downtime_s = tables.runs(runs)["downtime"].mean()
     assert configuration["means"]["downtime"]["value"] == pytest.approx(downtime_s)

@@ -158,7 +158,7 @@ def test_a_picture_marks_no_violation_that_the_verdict_passes_over() -> None:
     assert first_anomalies(result.records) == []
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_explain_cures_stale_lease_reads_with_reads_that_need_no_clock() -> None:
     assert leadersim.explain(leadersim.loads(SLOW_READ_LEASE)).mitigations == ["protocol.reads=read_index"]
 

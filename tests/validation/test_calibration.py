@@ -200,7 +200,7 @@ def test_a_wrong_simulation_misses() -> None:
 PICTURED = {"no-randomness", "liveness"}
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_quick_calibration_passes(capsys: pytest.CaptureFixture[str]) -> None:
     """The published experiments that the next test leaves, and one measured one.
 

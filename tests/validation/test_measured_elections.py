@@ -50,7 +50,7 @@ def test_a_stale_member_that_returns_to_etcd_delays_the_election_again_and_again
         assert quantiles_agree([10 * gap for gap in REJOINS_MS], gaps, level)
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_sentinel_with_a_short_down_after_sometimes_promotes_a_second_replica() -> None:
     """Redis 7.0.15 did in 1 of 29 trials; see also redis#8607."""
     protocol = {"name": "redis-sentinel", "down_after_milliseconds": "500ms", "failover_timeout": "1s"}

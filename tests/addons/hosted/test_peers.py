@@ -153,7 +153,7 @@ def test_random_cases_are_valid_and_vary_the_size_only_if_the_program_knows_it(
     assert {from_dict(cases.random(number, [])).protocol.parameters.nodes for number in range(40)} == sizes
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_a_counterexample_shows_the_vote_that_elected_each_leader() -> None:
     (failure,) = leadersim.fuzz(f"{MODULE}:VOTE_NOT_SAVED", cases=8).failures
 

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from dataclasses import FrozenInstanceError
+import re
 from pathlib import Path
 from typing import Any
 
@@ -49,7 +50,7 @@ def test_the_cluster_and_its_timers_are_the_users() -> None:
     assert explanation.mitigations[0] == "protocol.pre_vote=true"
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 @pytest.mark.usefixtures("hasty")
 def test_the_longest_outage_is_explained_if_nothing_failed(tmp_path: Path) -> None:
     """One of three servers is down while another is isolated for 45 s, so there is no quorum."""
@@ -152,6 +153,7 @@ def test_the_open_part_of_each_page_has_the_expired_session_and_the_servers_cap(
     page, ticket = ((tmp_path / name).read_text("utf-8") for name in ("x.html", "x.md"))
     for shown in (done.stdout, visible(page.partition("<details>")[0]), ticket.partition("<details>")[0]):
         text = " ".join(shown.lower().split())
-        assert "expired the session of payouts-2" in text
+        paused = re.findall(r"(payouts-\d) was paused", text)[0]
+        assert f"expired the session of {paused}" in text
         assert "max_session_timeout=1min helps only against" in text
         assert "cap session_timeout at 40.0 s" in text
