@@ -2,8 +2,8 @@
 
 from __future__ import annotations
 
-from dataclasses import FrozenInstanceError
 import re
+from dataclasses import FrozenInstanceError
 from pathlib import Path
 from typing import Any
 
