@@ -87,20 +87,24 @@ class Chunk:
 
 def join_chunks(chunks: Sequence[Chunk]) -> Chunk:
     """Return one packed chunk with the runs of all these chunks."""
-    import pyarrow as pa
-
     tables = {}
     for name in dict.fromkeys(chain.from_iterable(chunk._tables for chunk in chunks)):
-        if any(chunk.is_packed for chunk in chunks):
-            contents = pa.concat_tables(chunk.to_arrow(name) for chunk in chunks)
-        else:  # single results have a chunk each, and are ten times faster to convert together
-            rows = chain.from_iterable(chunk.select(name) for chunk in chunks)
-            contents = to_arrow(name, list(rows))
-        tables[name] = PackedRows(name, contents)
+        tables[name] = _join_table(name, chunks)
     # Runs that were read from disk are aggregated only if somebody asks for their verdict.
     if any(chunk._aggregate is None for chunk in chunks):
         return Chunk(tables)
     return Chunk(tables, merge_aggregates([chunk.aggregate for chunk in chunks]))
+
+
+def _join_table(name: str, chunks: Sequence[Chunk]) -> PackedRows:
+    """Return the rows of one table, from all these chunks."""
+    import pyarrow as pa
+
+    if any(chunk.is_packed for chunk in chunks):
+        return PackedRows(name, pa.concat_tables(chunk.to_arrow(name) for chunk in chunks))
+    # Single results have a chunk each, and are ten times faster to convert together.
+    rows = chain.from_iterable(chunk.select(name) for chunk in chunks)
+    return PackedRows(name, to_arrow(name, list(rows)))
 
 
 class ChunkedTables:

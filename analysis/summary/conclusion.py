@@ -38,17 +38,23 @@ def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> 
     Split brain without fencing is unsafe, so no configuration that has it is among these. If
     `others_failed`, the verdict has just referred to these as "the other runs".
     """
-    with_split_brain = sum(runs.runs_with("split_brain_time") or 0 for runs in passed)
-    with_rejections = sum(count_runs_with_rejections(runs) or 0 for runs in passed)
+    with_split_brain = 0
+    with_rejections = 0
+    for each in passed:
+        with_split_brain += each.runs_with("split_brain_time") or 0
+        with_rejections += count_runs_with_rejections(each) or 0
     is_one_run = sum(each.runs for each in passed) == 1
 
     def count(runs: int) -> str:
         return f"{runs:,} of them" if others_failed else format_count(runs, "run")
 
     if with_split_brain:
-        outcome = "The run passes" if is_one_run else "The runs pass"
         if others_failed:
             outcome = "They pass"
+        elif is_one_run:
+            outcome = "The run passes"
+        else:
+            outcome = "The runs pass"
         where = "" if is_one_run else f" in {count(with_split_brain)}"
         yield (
             f"{outcome} because the store checks fencing tokens, "

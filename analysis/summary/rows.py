@@ -10,6 +10,7 @@ from operator import attrgetter
 from analysis.checks import EXCEPTION, CheckResult, verdict_of
 from analysis.findings import explain_check, find_main_reason, findings_of
 from analysis.measures.columns import AT_LEAST, Row, Rows, table_rows
+from analysis.measures.facts import Facts
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.measures.outage_reasons import OutageReason
 from analysis.measures.uncertainty import measure_delay_s
@@ -25,7 +26,6 @@ def rows_of(
     """Return the row of `runs` with the metrics `names`, and the rows of other `tables`, for one run."""
     facts = metrics.facts
     start = facts.start
-    fencing = "fenced" if start.fenced else "unfenced"
     # A percentile is of all runs.
     own = [check for check in checks if not split_percentile(check.name, METRICS)[1]]
     findings = findings_of(metrics, own)
@@ -41,7 +41,7 @@ def rows_of(
         "findings": json.dumps([[each.code, each.fields, each.metric, each.detail] for each in findings]),
         "checks": json.dumps(checks),
         "system": start.system or start.protocol,
-        "fencing": fencing if start.resources else "",
+        "fencing": _describe_fencing(start),
         "has_workload": facts.has_workload,
         "ends_with_leader": facts.timeline.moments[-1].reached > 0,
         "has_partial_outage": any(outage.is_partial for outage in facts.outages),
@@ -61,17 +61,42 @@ def rows_of(
         "period": facts.availability.period_ns / 1e9,
         "startup_delay": measure_delay_s(facts),
     }
-    longest = max(facts.leader_changes, key=attrgetter("election"), default=None)
-    run["election_blocked_time"] = longest.blocked_ns / 1e9 if longest else 0.0
-    run["was_reelected"] = bool(longest and longest.new and longest.new.node == longest.old.node)
-    parts = [part for outage in facts.outages for part in outage.parts]
-    for reason in OutageReason:
-        run[reason.column] = sum(part_ns for each, part_ns in parts if each is reason) / 1e9
+    run |= _describe_longest_election(facts)
+    run |= _split_downtime(facts)
     for name in names:
         run[name] = metrics[name]
         if name in METRICS and METRICS[name].censored:
             run[name + AT_LEAST] = metrics.at_least(name)
-    return {"runs": [run]} | {table: table_rows(facts, table) for table in tables}
+
+    rows: Rows = {"runs": [run]}
+    for table in tables:
+        rows[table] = table_rows(facts, table)
+    return rows
+
+
+def _describe_longest_election(facts: Facts) -> Row:
+    """Return the columns that explain the run's `election_time`."""
+    longest = max(facts.leader_changes, key=attrgetter("election"), default=None)
+    if longest is None:
+        return {"election_blocked_time": 0.0, "was_reelected": False}
+    was_reelected = longest.new is not None and longest.new.node == longest.old.node
+    return {"election_blocked_time": longest.blocked_ns / 1e9, "was_reelected": was_reelected}
+
+
+def _split_downtime(facts: Facts) -> Row:
+    """Return a column for each `OutageReason`, with the seconds of downtime that it caused."""
+    totals_ns = dict.fromkeys(OutageReason, 0)
+    for outage in facts.outages:
+        for reason, part_ns in outage.parts:
+            totals_ns[reason] += part_ns
+    return {reason.column: total_ns / 1e9 for reason, total_ns in totals_ns.items()}
+
+
+def _describe_fencing(start: RunStarted) -> str:
+    """Return whether the external store checks fencing tokens, or "" if there is none."""
+    if not start.resources:
+        return ""
+    return "fenced" if start.fenced else "unfenced"
 
 
 def _describe_store(start: RunStarted) -> str:

@@ -44,13 +44,7 @@ class LostCommits:
         logs = self._list_final_logs()
         if any(log.first_index > 1 for log in logs):  # the content of a snapshot is the protocol's own
             return
-        kept = {write for log in logs for write in _list_writes(log)}
-        victims = tuple(
-            (client, at_ns)
-            for client, values in self._values.items()
-            for value, at_ns in zip(values, self._times_ns[client], strict=True)
-            if (client, value) not in kept
-        )
+        victims = self._list_missing(logs)
         if victims:
             world.tally.on_lost(at_ns for _, at_ns in victims)
             node = world.leader() or world.servers[0]
@@ -61,6 +55,18 @@ class LostCommits:
                 )
             )
         world.trace.add_observation(AnomalyTotal(world.now, "updates_lost", len(victims)))
+
+    def _list_missing(self, logs: list[ReplicatedLog]) -> tuple[tuple[str, int], ...]:
+        """Return the client and the time of each acknowledged write that is in none of these logs."""
+        kept: set[tuple[str, object]] = set()
+        for log in logs:
+            kept.update(_list_writes(log))
+        missing = []
+        for client, values in self._values.items():
+            for value, at_ns in zip(values, self._times_ns[client], strict=True):
+                if (client, value) not in kept:
+                    missing.append((client, at_ns))
+        return tuple(missing)
 
     def _list_final_logs(self) -> list[ReplicatedLog]:
         """Return the log of the newest leader or, if that is gone, all logs, since any may yet prevail."""
