@@ -215,9 +215,9 @@ def format_place(frame: FrameType, line: int) -> str:
     return f"{'/'.join(Path(frame.f_code.co_filename).parts[-depth:])}:{line} in {frame.f_code.co_name}"
 
 
-def install_command(extra: str) -> str:
-    """Return the command that installs an extra. It names a path, as leadersim is not on PyPI."""
-    return f'pip install "PATH_OF_THE_CHECKOUT[{extra}]"'
+def explain_install(extra: str) -> str:
+    """Return how to install an extra. It needs the clone, since leadersim is not on PyPI."""
+    return f'in your clone of leadersim, run pip install ".[{extra}]"'
 
 
 @contextmanager
@@ -230,5 +230,5 @@ def needs_extra(extra: str, feature: str, library: str) -> Iterator[None]:
     try:
         yield
     except ImportError as error:
-        command = install_command(extra)
-        raise UserError(f"{feature} needs {library}, which is not installed: {command}") from error
+        advice = explain_install(extra)
+        raise UserError(f"{feature} needs {library}, which is not installed; {advice}") from error

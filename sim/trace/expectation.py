@@ -26,9 +26,9 @@ _REMOVED_METRICS = {
     "no_leader_share": "use 'availability' or 'downtime' instead",
     "one_leader_share": "use 'availability' together with 'split_brain_share' instead",
     "gaps.effective": "use 'outages', 'longest_outage' or 'downtime' instead",
-    "operations.attempts": "use 'operations' instead, or in Python `result.tally.attempts`",
+    "operations.attempts": "use 'operations' instead, which does not count retries",
     "latency.longest": "use 'latency.p99' or 'longest_outage' instead",
-    "disk_syncs": "in Python, use `result.costs.fsyncs` instead",
+    "disk_syncs": "no metric replaces it, so delete this condition",
 }
 
 OPERATORS: dict[str, Callable[[float, float], bool]] = {

@@ -275,4 +275,4 @@ def test_without_the_extra_the_message_says_how_to_get_it(toy: Path, monkeypatch
     done = leadersim("run", toy, "--seeds", "9", "--scheduler", "tcp://127.0.0.1:9")
 
     assert (done.returncode, done.stdout) == (2, "")
-    assert 'pip install "PATH_OF_THE_CHECKOUT[cluster]"' in done.stderr
+    assert 'pip install ".[cluster]"' in done.stderr

@@ -46,7 +46,8 @@ def test_a_feature_gives_the_command_that_installs_its_library(
     done = program.leadersim(*arguments, folder=tmp_path)
 
     assert done.returncode == 2
-    assert f'{library}, which is not installed: pip install "PATH_OF_THE_CHECKOUT[check]"' in done.stderr
+    assert f"{library}, which is not installed" in done.stderr
+    assert 'pip install ".[check]"' in done.stderr
 
 
 @pytest.mark.slow

@@ -34,7 +34,7 @@ from sim import accuracy
 from sim.engine import run_limits
 from sim.engine.run_limits import OutOfTime
 from sim.engine.watchdog import EndlessLoop, Watchdog
-from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, install_command, is_our_module
+from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, explain_install, is_our_module
 from sim.interface import call_cache
 from sim.run import simulate
 from sim.scenario import Scenario
@@ -106,7 +106,7 @@ def check_platform() -> None:
     if not is_linux():
         raise UserError("hosted services need Linux; on Windows use WSL 2, on macOS a container")
     if find_spec("greenlet") is None:
-        raise UserError(f"services need greenlet, which is not installed: {install_command('services')}")
+        raise UserError(f"services need greenlet, which is not installed; {explain_install('services')}")
 
 
 def is_linux() -> bool:

@@ -81,7 +81,7 @@ def test_without_greenlet_it_says_what_to_install(monkeypatch: pytest.MonkeyPatc
     )
     assert importlib.util.find_spec("greenlet")
 
-    with pytest.raises(UserError, match=r'pip install "PATH_OF_THE_CHECKOUT\[services\]"'):
+    with pytest.raises(UserError, match=r'pip install "\.\[services\]"'):
         leadersim.service(paying)
 
 

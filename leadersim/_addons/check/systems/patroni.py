@@ -9,7 +9,7 @@ from analysis.formatting import format_count
 from leadersim._addons.check.systems.base import Alternative, FaultCase, FaultRow, FigureName, Values
 from leadersim._addons.check.systems.database import FAULTS, LAGGING, NO_REPLICA, DatabaseSystem
 from protocols.api import SECOND
-from sim.errors import UserError, install_command
+from sim.errors import UserError, explain_install
 from sim.syntax.quantities import write_duration
 from sim.trace.expectation import count_runs_needed
 
@@ -159,7 +159,7 @@ class Patroni(DatabaseSystem):
 
         # This comes first, because the extra `patroni` also installs the greenlet that hosting needs.
         if is_linux() and not patroni.is_installed():
-            return f"this check runs Patroni, which is not installed: {install_command('patroni')}"
+            return f"this check runs Patroni, which is not installed; {explain_install('patroni')}"
         try:
             check_platform()
         except UserError as error:

@@ -28,7 +28,7 @@ from protocols.api import (
     Stop,
     TransferLeadership,
 )
-from sim.errors import UserError, install_command
+from sim.errors import UserError, explain_install
 
 T = TypeVar("T")
 _MODULES = ("greenlet", "h11", "patroni", "etcd", "kazoo")
@@ -53,8 +53,8 @@ PROGRAM = fork_server.Preload(__name__, _prepare)
 def _run(run: Callable[[Any, int], T], scenario: Any, seed: int, echo: bool) -> T:
     if not fork_server.inside:
         if not is_installed():
-            command = install_command("patroni")
-            raise UserError(f"this protocol runs Patroni, which is not installed: {command}")
+            advice = explain_install("patroni")
+            raise UserError(f"this protocol runs Patroni, which is not installed; {advice}")
         fork_server.check_platform()
     return fork_server.call(PROGRAM, run, scenario, seed, echo)
 
