@@ -275,6 +275,8 @@ class Contender:
             yield from self.contend()
         except ElectionError as error:
             self.host.narrate("gave up its campaign ({error})", error=str(error))
+            # `KeyPerNode` keeps campaigning while it leads, and its key goes with the session.
+            self._stop_leading(self.host.follow, "campaign failed")
             self._leave()
 
     def _resign(self, release: Callable[[], Script]) -> Script:

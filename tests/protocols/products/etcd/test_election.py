@@ -4,11 +4,13 @@ from __future__ import annotations
 
 import pytest
 
+import leadersim
 from protocols.products.etcd import BLIND_PUT, KEY_PER_NODE
 from protocols.products.etcd.client import Deleted
 from protocols.products.etcd.election import Election, ElectionError, Mutex, wait_deletes
 from protocols.products.etcd.messages import Delete, LeaseRevoke, Put
 from protocols.testing import Noted
+from sim.trace.records import LostLeadership
 from tests.support.etcd import EtcdBench, Played, S, campaign, store
 
 
@@ -219,3 +221,17 @@ def test_a_leader_that_resigns_has_no_token_and_keeps_its_session(recipe: str) -
 def test_with_a_key_for_each_node_a_second_contender_leads_too() -> None:
     with pytest.raises(AssertionError, match="exclusive_leadership is violated"):
         EtcdBench(KEY_PER_NODE).pass_time(5 * S)
+
+
+def test_a_leader_that_closes_its_session_after_a_failed_put_steps_down() -> None:
+    """Only this recipe sends requests while it leads. Nothing else would end its leadership afterwards."""
+    scenario = {
+        "duration": "15s",
+        "warm_up": "0s",
+        "protocol": {"name": "etcd-naive-key-per-node", "ttl": "3s"},
+        "network": {"latency": "40ms"},
+        "faults": [{"at": "5s", "crash": "servers"}],
+    }
+    records = leadersim.run(scenario).records
+
+    assert {each.node for each in records if isinstance(each, LostLeadership)} == {"n1", "n2", "n3"}
