@@ -181,8 +181,7 @@ def check_number_of_changes(written: Written, result: Result, box: BlackBox) -> 
 def check_every_change_is_timed(written: Written, result: Result, box: BlackBox) -> None:
     """A change begins within the old leadership, and nothing is subtracted from its times."""
     for change in result.leader_changes.to_dict("records"):
-        old = (change["old_leader"], change["old_term"])
-        led_ns = next(each.at_ns for each in box.elections if (each.node, each.term) == old)
+        led_ns = box.find_leadership_start_ns(change["old_leader"], change["old_term"])
         assert led_ns / 1e9 - ROUNDING_S <= change["onset"] <= box.end_ns / 1e9
         if change["recovered"]:
             whole_s = pytest.approx(change["elected_at"] - change["onset"], abs=ROUNDING_S)

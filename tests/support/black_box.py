@@ -198,6 +198,24 @@ class BlackBox:
         lengths = ((each, min(each.to_ns, to_ns) - max(each.from_ns, from_ns)) for each in self.periods)
         return sum(weight(each) * length_ns for each, length_ns in lengths if length_ns > 0) / 1e9
 
+    def find_leadership_start_ns(self, node: str, term: int) -> int:
+        """Return since when a node had led without a break when it claimed this term.
+
+        A leader of Bully or of a ring may claim a new term without stepping down first.
+        """
+        since_ns = None
+        for event in self.events:
+            if event.node != node:
+                continue
+            if isinstance(event, LostLeadership | Crashed):
+                since_ns = None
+            elif isinstance(event, BecameLeader):
+                if since_ns is None:
+                    since_ns = event.at_ns
+                if event.term == term:
+                    return since_ns
+        raise AssertionError(f"{node} never claimed the term {term}")
+
     def leaders_before(self, at_ns: int) -> frozenset[str]:
         """Return the running nodes that claimed to lead just before the instant."""
         return next(
