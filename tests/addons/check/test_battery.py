@@ -154,6 +154,18 @@ def test_a_run_whose_fault_meets_no_leader_does_not_count_as_survived(
         found(DEFAULTS["etcd"], "pause", "survives")
 
 
+def test_a_trial_of_a_slow_network_waits_for_the_messages_that_are_still_on_their_way() -> None:
+    """They arrive after the fault has ended, and the leader can be lost in the meantime."""
+    etcd = DEFAULTS["etcd"]
+    case = FaultCase("peer_latency", 1600 * MS)
+    for seed in range(20_000, 20_010):
+        whole = leadersim.run(etcd.scenario(case, seed), seed=seed)
+
+        assert bool(battery.trial(etcd, case, seed)["leadership_lost"]) == bool(
+            whole.metrics["leadership_lost"]
+        )
+
+
 @pytest.mark.parametrize("releases", [False, True])
 def test_every_recommendable_kubernetes_timer_is_safe(releases: bool) -> None:
     """A release that gets no reply adds the request timeout, which is half of the deadline."""

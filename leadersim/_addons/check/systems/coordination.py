@@ -126,10 +126,13 @@ class CoordinationSystem(System):
         if not fault.noun:
             return {"stop_when": successor}
         lasts_ns = case.size if fault.size_key else self.timeout_ns
+        wait_ns = max(self.horizon_ns - lasts_ns, self.timeout_ns // 2)
+        if "degrade" in fault.entry:
+            wait_ns += case.size  # the last slow message is still on its way, and TCP holds back later ones
         return {
             # A paused leader learns of its loss long after its successor was elected.
             "stop_when": successor if case.fault == "pause" else {"event": "leader_lost"},
-            "stop_after_faults": write_duration(max(self.horizon_ns - lasts_ns, self.timeout_ns // 2)),
+            "stop_after_faults": write_duration(wait_ns),
         }
 
 
