@@ -154,16 +154,20 @@ def test_a_run_whose_fault_meets_no_leader_does_not_count_as_survived(
         found(DEFAULTS["etcd"], "pause", "survives")
 
 
-def test_a_trial_of_a_slow_network_waits_for_the_messages_that_are_still_on_their_way() -> None:
-    """They arrive after the fault has ended, and the leader can be lost in the meantime."""
-    etcd = DEFAULTS["etcd"]
-    case = FaultCase("peer_latency", 1600 * MS)
-    for seed in range(20_000, 20_010):
-        whole = leadersim.run(etcd.scenario(case, seed), seed=seed)
+@pytest.mark.parametrize(
+    ("configuration", "case", "seed"),
+    [
+        pytest.param(DEFAULTS["etcd"], FaultCase("peer_latency", 1600 * MS), 20_006, id="delayed messages"),
+        pytest.param(zookeeper(6), FaultCase("zone_partition", 7200 * MS), 0, id="timers of the servers"),
+    ],
+)
+def test_a_trial_sees_a_leader_that_is_lost_long_after_the_fault(
+    configuration: System, case: FaultCase, seed: int
+) -> None:
+    whole = leadersim.run(configuration.scenario(case, seed), seed=seed)
 
-        assert bool(battery.trial(etcd, case, seed)["leadership_lost"]) == bool(
-            whole.metrics["leadership_lost"]
-        )
+    assert whole.metrics["leadership_lost"]
+    assert battery.trial(configuration, case, seed)["leadership_lost"]
 
 
 @pytest.mark.parametrize("releases", [False, True])

@@ -215,11 +215,6 @@ class System(ABC):
         return self.values[self.timers[0]]
 
     @property
-    def horizon_ns(self) -> int:
-        """How long after its start even a short fault can cost the leader its leadership."""
-        return self.timeout_ns
-
-    @property
     @abstractmethod
     def period_ns(self) -> int:
         """The interval of its most frequent messages."""

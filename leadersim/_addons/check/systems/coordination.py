@@ -119,21 +119,17 @@ class CoordinationSystem(System):
         return {"warm_up": "0s", "duration": duration, **values, "faults": faults}
 
     def early_end(self, case: FaultCase) -> dict[str, Any]:
-        """Stop when the leader is replaced or, if a limit is sought, when it has lost or survived."""
-        fault = FAULTS[case.fault]
+        """Stop when the leader is replaced or, if a limit is sought, when it has lost its role.
+
+        A leader that survives is watched until the end. Delayed messages, or the timers of its servers, can
+        cost it the role long after the fault is over.
+        """
+        is_limit_sought = bool(FAULTS[case.fault].noun)
+        # A paused leader learns of its loss long after its successor was elected.
+        if is_limit_sought and case.fault != "pause":
+            return {"stop_when": {"event": "leader_lost"}}
         # Without `lasting`, the run would end at the instant of the recovery, which then would not count.
-        successor = {"event": "leader_serves", "nth": 2, "lasting": "1ms"}
-        if not fault.noun:
-            return {"stop_when": successor}
-        lasts_ns = case.size if fault.size_key else self.timeout_ns
-        wait_ns = max(self.horizon_ns - lasts_ns, self.timeout_ns // 2)
-        if "degrade" in fault.entry:
-            wait_ns += case.size  # the last slow message is still on its way, and TCP holds back later ones
-        return {
-            # A paused leader learns of its loss long after its successor was elected.
-            "stop_when": successor if case.fault == "pause" else {"event": "leader_lost"},
-            "stop_after_faults": write_duration(wait_ns),
-        }
+        return {"stop_when": {"event": "leader_serves", "nth": 2, "lasting": "1ms"}}
 
 
 class ConsensusSystem(CoordinationSystem):

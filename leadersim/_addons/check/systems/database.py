@@ -52,6 +52,11 @@ class DatabaseSystem(System):
     config: str = ""
 
     @property
+    @abstractmethod
+    def horizon_ns(self) -> int:
+        """How long a run waits for a new primary."""
+
+    @property
     def long_ns(self) -> int:
         """The duration of a fault that outlasts a failover."""
         return max(60 * SECOND, round(2 * self.timeout_ns, -9))

@@ -117,11 +117,6 @@ class VaultOnConsul(LeaseSystem):
         return int(self.parameters.session_expires_after)
 
     @property
-    def horizon_ns(self) -> int:
-        """The timeout and an election of Consul, whose new leader restarts the timer of every session."""
-        return self.timeout_ns + 4 * int(self.parameters.raft.election_timeout[0])
-
-    @property
     def period_ns(self) -> int:
         """The interval between the heartbeats of Consul's leader."""
         return int(self.parameters.raft.async_heartbeat_interval)

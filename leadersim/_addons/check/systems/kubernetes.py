@@ -78,11 +78,6 @@ class Kubernetes(LeaseSystem):
         return margin_ns if margin_ns > 0 else None
 
     @property
-    def horizon_ns(self) -> int:
-        """The lease duration, unless unsafe timers let the leader act for longer."""
-        return int(max(self.timeout_ns, self.parameters.acting + self.period_ns))
-
-    @property
     def period_ns(self) -> int:
         """The retry period, or the interval of HTTP/2's health check if that is shorter."""
         return min(self.values["retry_period"], READ_IDLE_TIMEOUT)
