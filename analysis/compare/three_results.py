@@ -89,7 +89,7 @@ def describe_spreads(summaries: Sequence[Runs]) -> str:
         return "95% confidence intervals"
     medians = [measure(runs) for runs in summaries for measure in (election_time, split_brain_time)]
     if not any(median and median.typical.value and median.interval for median in medians):
-        return "the range of the runs, but only for means"
+        return "the worst and the best run for each mean"
     return "95% confidence intervals of medians, and for means the range of the runs"
 
 
