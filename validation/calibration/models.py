@@ -388,9 +388,9 @@ MODELS: tuple[Model, ...] = (
     _members("leader cut off, incoming", "etcd-cut-in", LEADER, STEP_DOWN, OVERLAP, trials=500),
     _members("leader cut off, outgoing", "etcd-cut-out", LEADER, STEP_DOWN, OVERLAP, trials=500),
     Model("pysyncobj", "kill -9 leader", "calibration/pysyncobj-kill", pysyncobj, (LEADER,), in_a_row=True),
-    Model("consul", "kill -9 leader", "calibration/consul-kill", consul, (ROW,), trials=300),
+    Model("consul", "kill -9 leader", "calibration/consul-kill", consul, (ROW,)),
     # It hands nothing over.
-    Model("consul", "SIGTERM leader", "calibration/consul-kill", consul, (ROW,), trials=300),
+    Model("consul", "SIGTERM leader", "calibration/consul-kill", consul, (ROW,)),
     Model("etcd-lock", "kill -9 lock holder", "calibration/etcd-lock", etcd_lock, (LEASE,)),
     Model("etcd-lock", "SIGSTOP lock holder", "calibration/etcd-lock", etcd_lock, (LEASE,)),
     Model("etcd-lock", "kill -9 lock holder and etcd leader", "calibration/etcd-lock", etcd_lock, (LEASE,)),
