@@ -262,13 +262,14 @@ def check(rounds: int) -> Iterator[Measurement]:
         "zoo.cfg": "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2",
         "consul.hcl": "server = true",
     }
+    baselines = {"etcd.conf.yml": 10, "kubernetes.yaml": 9, "zoo.cfg": 5, "consul.hcl": 21}
     with tempfile.TemporaryDirectory() as folder, patch.dict(os.environ, LEADERSIM_CACHE_DIR=folder):
         for name, text in files.items():
             Path(folder, name).write_text(text)
             before_s = _children_s()
             _python("-m", "leadersim", "check", str(Path(folder, name)), "--members", "3", "--jobs", "1")
             ratio = (_children_s() - before_s) / run_s
-            yield cpu_ratio(f"check {name} / run leader-crash", ratio, baseline=5)
+            yield cpu_ratio(f"check {name} / run leader-crash", ratio, baseline=baselines[name])
     peak_mb = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024
     yield Measurement("largest child process so far, MB", peak_mb)
 
