@@ -133,8 +133,13 @@ def test_no_protocol_is_blamed_or_raises(name: str, target: str) -> None:
 
     result = run_small_world(faults, protocol=name, duration="60s", **keys)
 
-    later = [record for record in result.records if type(record) is Violated and record.at_ns > 20 * SECOND]
-    assert all(violation.broken_assumption for violation in later)
+    blamed = [
+        record for record in result.records if type(record) is Violated and not record.broken_assumption
+    ]
+    # A deliberately unsafe recipe has two leaders without any fault, and again whenever a node rejoins.
+    own_bugs = {violation.property for violation in blamed if violation.at_ns <= 20 * SECOND}
+    assert {violation.property for violation in blamed} == own_bugs
+    assert not own_bugs or "naive" in name
     assert "recovery-overdue" not in codes(result)
 
 
