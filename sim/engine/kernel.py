@@ -23,7 +23,7 @@ from typing import Any
 
 from simpy import Environment, Process, Timeout
 from simpy import Event as Event
-from simpy.core import EmptySchedule, StopSimulation
+from simpy.core import EmptySchedule, Infinity, StopSimulation
 from simpy.events import NORMAL, EventPriority
 
 from sim.errors import UserError
@@ -124,7 +124,7 @@ class Kernel(Environment):
 
     def stop(self) -> None:
         """End the run before the next event. The remaining events stay in the queue."""
-        _KeyedTimeout(self, 0, _STOP_KEY).callbacks.append(StopSimulation.callback)
+        _KeyedTimeout(self, 0, _STOP_KEY).callbacks.append(_Stopped.callback)
 
     def call_each(
         self,
@@ -164,7 +164,7 @@ class Kernel(Environment):
             Livelock: Time stood still for `instant_max` events.
         """
         before_ns = self.now
-        with suppress(StopSimulation, EmptySchedule):
+        try:
             for done in range(1, events + 1):
                 self.step()
                 if done % self.check_every == 0:
@@ -173,10 +173,16 @@ class Kernel(Environment):
                     if self.now == before_ns:
                         raise Livelock(before_ns)
                     before_ns = self.now
+        except _Stopped:
+            pass
+        except EmptySchedule:
+            is_own_queue_empty = self.peek() == Infinity
+            if not is_own_queue_empty:  # a user's code has stepped a SimPy environment of its own
+                raise
 
     def end_instant(self) -> None:
         """Process the remaining events of this instant. Raise Livelock if they do not end."""
-        with suppress(StopSimulation):
+        with suppress(_Stopped):
             for _ in range(self.instant_max):
                 if self.peek() > self.now:
                     return
@@ -200,6 +206,10 @@ class Livelock(RuntimeError):
     def __str__(self) -> str:
         """Return the message, with the instant in seconds."""
         return f"time does not advance at {self.args[0] / 1e9:.9g} s"
+
+
+class _Stopped(StopSimulation):
+    """Raised by `Kernel.stop`. A plain `StopSimulation` is from a user's code, and must be reported."""
 
 
 class _HasKey:

@@ -8,6 +8,7 @@ from typing import Any
 
 import pytest
 import simpy
+from simpy.core import EmptySchedule, StopSimulation
 
 from sim.engine.kernel import FIRST_KEY, KEY_SPACE, LAST_KEY, Kernel, Livelock, seeded_keys
 from sim.errors import UserError
@@ -389,3 +390,21 @@ def test_a_task_that_fails_ends_the_run() -> None:
     kernel.task(steps())
     with pytest.raises(Broken):
         kernel.run()
+
+
+@pytest.mark.parametrize("error", [EmptySchedule, StopSimulation])
+@pytest.mark.parametrize("method", [Kernel.run_at_most, Kernel.end_instant])
+def test_simpys_own_exceptions_from_a_users_code_do_not_end_a_run_quietly(
+    error: type[Exception], method: Callable[[Kernel], None]
+) -> None:
+    """A user's fault can get either from stepping a SimPy environment of its own."""
+
+    def fail(_: object) -> None:
+        raise error
+
+    kernel = Kernel()
+    kernel.call_at(0, fail)
+    kernel.call_at(5, print)
+
+    with pytest.raises(error):
+        method(kernel)
