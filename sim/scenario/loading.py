@@ -21,6 +21,7 @@ from sim.interface import Argument
 from sim.scenario.common_settings import FULL_PATHS, derives_timers, expand_path, translate_nodes
 from sim.scenario.components import find_protocol, list_keys
 from sim.scenario.default_warm_up import choose_default_warm_up
+from sim.scenario.examples import EXAMPLES
 from sim.scenario.expectations import key_by_metric
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
@@ -288,13 +289,10 @@ def _drop_expect_of_example(context: Context, own_protocol: object, changed: Col
 
 
 def _is_example(path: FilePath) -> bool:
-    """Return whether the index of the examples lists a file. In a checkout, users put theirs beside them."""
+    """Return whether a file is a built-in example. In a checkout, users put their own files beside them."""
     shipped = folder().resolve()
     path = path.resolve()
-    if not path.is_relative_to(shipped):
-        return False
-    link = f"]({path.relative_to(shipped).as_posix()})"
-    return link.encode() in read_file(shipped / "README.md", documents.SIZE_MAX)
+    return path.is_relative_to(shipped) and path.relative_to(shipped).as_posix() in EXAMPLES
 
 
 def _switch_protocol(document: Document, name: str, trust: Trust) -> tuple[str, ...]:

@@ -17,6 +17,7 @@ from leadersim import Result, run
 from leadersim._run.loading import load
 from protocols.registry import BUILT_IN
 from sim.scenario import find
+from sim.scenario.examples import EXAMPLES
 from tests.support.answers import too_wide
 from tests.support.paths import ROOT
 from tests.support.scenarios import TEST_SCENARIOS, all_scenarios
@@ -29,14 +30,12 @@ FLAGS = {"0": [], "42": ["-X", "dev"]}
 SEEDS = range(10, 18)
 BROKEN_GUARANTEE = {"invariant-violated", "uncaught-exception", "same-term"}
 """The codes of the findings that no seed may cause, unless the scenario expects them."""
+FAST = {name for name, path in FILES.items() if path.is_relative_to(FOLDER) and path.parent.name != "patroni"}
+"""The shipped scenarios, except those that need the development tools."""
 
 
 @pytest.mark.parametrize(
-    "name",
-    [
-        pytest.param(name, marks=() if FILES[name].is_relative_to(FOLDER) else pytest.mark.slow)
-        for name in FILES
-    ],
+    "name", [pytest.param(name, marks=() if name in FAST else pytest.mark.slow) for name in FILES]
 )
 def test_scenario_passes_with_its_own_seed(name: str) -> None:
     """A scenario is described, reaches its preconditions and meets its expectations.
@@ -129,6 +128,10 @@ def test_readme_has_one_line_for_each_scenario(folder: Path) -> None:
     listed = re.findall(r"^\| \[[a-z0-9-]+\]\(([a-z0-9/-]+\.yaml)\) \|", text, re.MULTILINE)
 
     assert sorted(listed) == sorted(path.relative_to(folder).as_posix() for path in find([folder]))
+
+
+def test_every_shipped_scenario_is_listed_as_an_example() -> None:
+    assert sorted(EXAMPLES) == sorted(path.relative_to(FOLDER).as_posix() for path in find([FOLDER]))
 
 
 def test_leader_crash_behaves_as_designed() -> None:
