@@ -4,6 +4,7 @@
 2. Violations, and problems such as split brain, must not occur (`_check_violations`, `_check_problems`).
 3. Evidence that the run tested something is ok or unknown (`_check_evidence`).
 4. An entry of `expect:` adds a check, or replaces that of the problem which it measures (`_replaces`).
+   A limit on downtime or on a share of the time also counts what follows the `duration` (`add_overrun`).
 5. A check is unknown if something that the run could not see might change its outcome (`check_condition`).
 6. Over many seeds a check has its worst outcome (`merge_checks`, `check_percentile`).
 7. A failed check fails. Otherwise an unknown one is inconclusive. Otherwise the runs pass (`verdict_of`).
@@ -31,6 +32,7 @@ from analysis.measures.metrics import (
     OVERLAPS,
     Metrics,
 )
+from analysis.measures.overrun import add_overrun
 from analysis.measures.uncertainty import (
     NO_FIX,
     NOTHING_TO_TIME,
@@ -54,7 +56,7 @@ from sim.trace.expectation import (
     probability_of,
     split_percentile,
 )
-from sim.trace.records import LOST_COMMIT, HiddenProblem, ReadsChecked, Violated
+from sim.trace.records import LOST_COMMIT, FaultStarted, HiddenProblem, ReadsChecked, Violated
 
 Outcome = Literal["failed", "unknown", "ok"]
 OUTCOMES: tuple[Outcome, ...] = ("failed", "unknown", "ok")
@@ -99,6 +101,8 @@ class CheckResult(NamedTuple):
     is_minimum: bool = False  # whether the worst run is the one with the lowest value
     wait_s: float = 0  # how long clients waited for a leader that was not replaced
     is_handover: bool = False  # whether it is the `election_time` of a run that had only planned handovers
+    after_end_s: float = 0  # the downtime or split brain after the `duration` that `observed` includes
+    never_recovered: bool = False  # whether it is the `availability` of a run whose last outage never ended
 
     @property
     def has_failed_by_waiting(self) -> bool:
@@ -156,10 +160,31 @@ def check_run(
         check = check_condition(metrics, expectation)
         # A problem that the user expects no longer fails the run, but the verdict still calls it unsafe.
         is_unsafe = any(default.is_unsafe and _replaces(expectation, default) for default in built_in)
-        # Under `stale_writes: 2`, another seed can make up for a run with 0, but not for one with 3.
-        has_too_few = expects_problem(expectation) and (check.observed or 0) <= expectation.value
-        checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=has_too_few))
+        is_void = _can_another_seed_decide(check, expectation, metrics)
+        checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=is_void))
+
+    if any(expectation.limits_share for expectation in stated):
+        return [_keep_duration(check) for check in checks]
     return checks
+
+
+def _can_another_seed_decide(check: CheckResult, expectation: Expectation, metrics: Metrics) -> bool:
+    """Return whether a run that does not meet an expectation is void, if another run does meet it."""
+    if expects_problem(expectation):
+        # Under `stale_writes: 2`, another seed can make up for a run with 0, but not for one with 3.
+        return (check.observed or 0) <= expectation.value
+    # Under `stop: n1`, the seeds in which n1 leads make up for those without a handover.
+    limits_handover = expectation.metric == "handover_time" and expectation.is_limit
+    return limits_handover and check.reason == NOTHING_TO_TIME and not metrics["not_recovered"]
+
+
+def _keep_duration(check: CheckResult) -> CheckResult:
+    """Return a check without the advice to lengthen the run, which would change the user's question.
+
+    `availability: ">= 70%"` allows 18 s of downtime in a run of 60 s, but 30 s in a run of 100 s.
+    """
+    fix = {path: value for path, value in check.fix.items() if path != "duration"}
+    return check._replace(fix=fix)
 
 
 # Problems -------------------------------------------------------------------------------------------
@@ -263,6 +288,7 @@ def _check_recovery(metrics: Metrics) -> CheckResult:
 
 def _check_faults(facts: Facts, with_threshold: Sequence[str]) -> Iterator[CheckResult]:
     idle = dict(facts.end.idle_faults)
+    in_vain = {record.fault for record in facts.of(FaultStarted) if record.changed_nothing}
     for fault in facts.listed_faults:
         index = fault.fault
         name = f"faults.{index}"
@@ -277,7 +303,9 @@ def _check_faults(facts: Facts, with_threshold: Sequence[str]) -> Iterator[Check
                 check = check._replace(fix=let_occur(facts, index, with_threshold))
         else:
             check = CheckResult(name, "evidence", "ok")
-        yield check._replace(counted_by=MISSED_FAULTS, one_seed_suffices=fault.random)
+        # After `crash: leader`, a `crash: n2` finds n2 down in only some of the seeds.
+        depends_on_seed = fault.random or (index in idle and index in in_vain)
+        yield check._replace(counted_by=MISSED_FAULTS, one_seed_suffices=depends_on_seed)
 
 
 def _check_invariants_watched(facts: Facts) -> Iterator[CheckResult]:
@@ -391,6 +419,10 @@ def check_condition(metrics: Metrics, expectation: Expectation, kind: Kind = "ex
             check = check._replace(is_handover=False)
             return _compare(check, expectation, Observed(wait_s, censored=True), ())
     if observed is not None:
+        facts = metrics.facts
+        observed, after_end_s = add_overrun(facts, name, observed)
+        never_recovered = name == "availability" and facts.ends_in_outage and not facts.was_stopped
+        check = check._replace(after_end_s=after_end_s, never_recovered=never_recovered)
         uncertainties = find_uncertainties(metrics, name, observed, expectation.value)
         return _compare(check, expectation, observed, uncertainties)
     if expectation.allows_any:
@@ -513,6 +545,8 @@ def check_percentile(expectation: Expectation, of_runs: Sequence[CheckResult]) -
     observed = Observed(value, censored=_pick_percentile(expectation, upper_bounds) > value)
     if any(run.has_failed_by_waiting and run.wait_s == value for run in measured):
         check = check._replace(wait_s=value)
+    deciding = next(run for run in measured if run.observed == value)
+    check = check._replace(after_end_s=deciding.after_end_s, never_recovered=deciding.never_recovered)
     return _compare(check, expectation, observed, _find_percentile_uncertainties(expectation, of_runs))
 
 

@@ -9,13 +9,14 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
 from analysis.checks import OUTCOMES, CheckResult, fails_because_of, fails_by_default, verdict_of
-from analysis.formatting import format_seconds, format_value
+from analysis.formatting import format_instant, format_seconds, format_value
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
 from analysis.measures.facts import Facts
 from analysis.measures.late_writes import has_cancelled_late_work, was_replaced_while_absent
 from analysis.measures.metrics import METRICS, Metrics, anomaly_metric, format_metric
 from analysis.measures.outage_reasons import OutageReason
+from analysis.measures.outages import find_ongoing_outage_ns
 from analysis.render import Severity
 from analysis.render.finding import CODE_OF_ANOMALY, EXCUSED, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
@@ -76,6 +77,8 @@ def explain_check(check: CheckResult, findings: Sequence[Finding], total: int = 
     fields = check.fields
     if fields is None:
         fields = {"name": check.name, "expected": check.limit, "measured": format_observation(check)}
+        if check.never_recovered:
+            fields["measured"] = "lower, because the outage never ended"
         if check.reason == "expectation-undecided":
             fields["reason"] = _explain_undecided(check)
     if total > 1 and check.seed is not None:
@@ -119,8 +122,14 @@ def format_observation(check: CheckResult) -> str | None:
     """Return the observed value of a check in the notation of a scenario, or None if it has none."""
     if check.observed is None:
         return None
+    if check.never_recovered:  # a percentage would depend on how long the run has waited
+        return "the outage never ended"
     text = format_metric(split_percentile(check.name, METRICS)[0], check.observed)
-    return f"> {text}" if check.is_lower_bound else text
+    if check.is_lower_bound:
+        text = f"> {text}"
+    if check.after_end_s:
+        text += f", counting {format_seconds(check.after_end_s)} after the end"
+    return text
 
 
 def _find_all(metrics: Metrics) -> Iterator[Finding]:
@@ -322,9 +331,7 @@ def bound_fields(protocol: str, row: Row) -> dict[str, str]:
 def _recovery(metrics: Metrics) -> Iterator[Finding]:
     facts = metrics.facts
     is_down = metrics["not_recovered"]
-    if metrics["recovery_timeouts"]:
-        fields = {"bound": facts.start.recovery_bound_ns / SECOND}
-        yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_describe_waits(facts))
+    yield from _find_missed_deadline(facts)
     first_ns = facts.first_leader_ns
     last = facts.timeline.moments[-1]
     was_late = first_ns is not None and first_ns > facts.start.duration_ns
@@ -334,8 +341,7 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
         if facts.leaderships:
             yield Finding("leader-never-served")
     elif is_down:
-        fields = {"duration": facts.availability.downtime_ns / SECOND}
-        yield Finding("not-recovered", fields, metric="not_recovered", detail=_describe_waits(facts))
+        yield _report_last_outage(facts)
         if last.reason is OutageReason.NO_QUORUM:
             yield Finding("quorum-lost")
     elif 0 < last.reached < 1:
@@ -346,6 +352,43 @@ def _recovery(metrics: Metrics) -> Iterator[Finding]:
         reason = facts.timeline.blocked_reason or _describe_missing_promotion(facts)
         if reason:
             yield Finding("failover-impossible", {"reason": reason})
+
+
+def _find_missed_deadline(facts: Facts) -> Iterator[Finding]:
+    if facts.longest_recovery_timeout is None:
+        return
+    from_ns, to_ns = facts.longest_recovery_timeout
+    fields = {
+        "bound": facts.start.recovery_bound_ns / SECOND,
+        "duration": (to_ns - from_ns) / SECOND,
+        "when": _describe_start_of_wait(facts, from_ns),
+    }
+    yield Finding("recovery-overdue", fields, metric="recovery_timeouts", detail=_describe_waits(facts))
+
+
+def _describe_start_of_wait(facts: Facts, from_ns: int) -> str:
+    """Return a sentence that says when a wait for a leader began."""
+    is_first_election = facts.first_leader_ns is None or from_ns < facts.first_leader_ns
+    if is_first_election and from_ns < 0:
+        return "This was the first election, in the warm-up."
+    if is_first_election:
+        return "This was the first election."
+    if from_ns < 0:
+        return "The wait began in the warm-up."
+    return f"The wait began at {format_instant(from_ns, facts.start.time_of_day_ns)}."
+
+
+def _report_last_outage(facts: Facts) -> Finding:
+    """Return the finding for a run that had a leader, but ended during an outage."""
+    from_ns = find_ongoing_outage_ns(facts.start, facts.timeline)
+    # A run that has ended in its warm-up has no outages.
+    length_ns = 0 if from_ns is None else facts.duration_ns - from_ns
+    # If the outages that count have all ended, this one is merely where the run has given up waiting.
+    is_recurring = bool(facts.outages) and not facts.ends_in_outage
+    code = "outages-recurring" if is_recurring else "not-recovered"
+    return Finding(
+        code, {"duration": length_ns / SECOND}, metric="not_recovered", detail=_describe_waits(facts)
+    )
 
 
 def _find_short_warm_up(facts: Facts) -> Iterator[Finding]:

@@ -20,6 +20,7 @@ from analysis.compare.dimensions import find_varied_dimensions
 from analysis.compare.three_results import (
     election_time,
     format_availability,
+    format_downtime_after_end,
     format_election_time,
     format_rejections,
     format_split_brain_length,
@@ -184,6 +185,8 @@ def _choose_main(summaries: Sequence[Summary], with_intervals: bool) -> Iterator
         yield Quantity("median\nsplit\nbrain\nlength", format_split_brain_length)
 
     yield _describe_availability(summaries, with_intervals)
+    if any(summary.downtime_after_end.runs for summary in summaries):
+        yield Quantity("worst\ndowntime\nafter\nthe end", format_downtime_after_end)
     if any(map(count_runs_with_rejections, summaries)):
         yield Quantity("fencing\nrejected\na write\n(runs)", format_rejections)
 

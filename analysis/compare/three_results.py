@@ -127,6 +127,11 @@ def format_availability(runs: Runs) -> str:
     return format_time_share(fmean(shares)) if shares else "-"
 
 
+def format_downtime_after_end(runs: Runs) -> str:
+    """Return the most downtime that a run had after the scenario's `duration`, or "-" if none had any."""
+    return format_observed(runs.downtime_after_end.percentile("max"))
+
+
 def format_rejections(runs: Runs) -> str:
     """Return in how many runs fencing rejected a write, or "-" if no store checks tokens."""
     if count_runs_with_rejections(runs) is None:

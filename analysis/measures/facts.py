@@ -20,9 +20,9 @@ from analysis.measures.election_time import LeaderChange, find_leader_changes
 from analysis.measures.fault_history import FaultHistory, FaultSpan, ListedFault, fault_spans, list_faults
 from analysis.measures.interruptions import Interruption
 from analysis.measures.leaderships import Leadership, find_leaderships
-from analysis.measures.outages import Outage, find_outages
+from analysis.measures.outages import Outage, find_outages, find_recovery_timeouts
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
-from analysis.measures.timeline import Timeline, build_timeline
+from analysis.measures.timeline import Interval, Timeline, build_timeline
 from protocols.api import MS
 from sim.trace.records import (
     AnomalyTotal,
@@ -180,6 +180,33 @@ class Facts:
     def outages(self) -> list[Outage]:
         """The periods after the first effective leader in which some client was not served."""
         return list(find_outages(self.start, self.timeline, self._history, self.leader_changes))
+
+    @property
+    def ends_in_outage(self) -> bool:
+        """Whether the last of the `outages`, or the wait for the first leader, never ended."""
+        if self.first_leader_ns is None:
+            return True
+        return bool(self.outages) and not self.outages[-1].recovered
+
+    @cached_property
+    def downtime_after_end_ns(self) -> int:
+        """The downtime after the scenario's `duration`: during the watch, and until the last outage ended."""
+        timeline = self.timeline
+        ends_ns = [timeline.watched_ns]
+        ends_ns.append(timeline.to_ns if self.first_leader_ns is None else self.first_leader_ns)
+        if self.outages:
+            ends_ns.append(self.outages[-1].to_ns)
+        return measure_downtime_ns(timeline, self.availability.to_ns, min(max(ends_ns), timeline.to_ns))
+
+    @cached_property
+    def recovery_timeouts(self) -> list[Interval]:
+        """The waits for a leader that outlasted the recovery deadline, although no fault prevented one."""
+        return list(find_recovery_timeouts(self.start, self.timeline, self.faults))
+
+    @property
+    def longest_recovery_timeout(self) -> Interval | None:
+        """The one of the `recovery_timeouts` that a finding reports, and that `explain` tells."""
+        return max(self.recovery_timeouts, key=lambda wait: wait[1] - wait[0], default=None)
 
     @cached_property
     def leaderships(self) -> list[Leadership]:

@@ -144,11 +144,6 @@ class FaultHistory:
         self._starts_ns = [span.from_ns for span in self._spans]
         self._outlasted_by = _find_outlasting(self._spans)
         self._start = start
-        # Outages and leader changes count if they begin by the duration, or while the run waits for a fault.
-        awaited_ns = [
-            span.to_ns for span in self._spans if span.was_undone and span.to_ns >= start.duration_ns
-        ]
-        self.counted_until_ns = max(awaited_ns) + start.settling_ns if awaited_ns else start.duration_ns
 
     def select_started(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
         """Return the faults that started between two times, inclusive, in order."""

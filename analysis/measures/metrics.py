@@ -25,7 +25,6 @@ from analysis.measures import linearizability
 from analysis.measures.distribution import Observed, longest_of
 from analysis.measures.election_time import select_changes
 from analysis.measures.facts import Facts
-from analysis.measures.outages import find_recovery_timeouts
 from analysis.measures.timeline import Interval, Timeline, overlap_ns, total_ns
 from protocols.api import SECOND
 from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit, explain_removed_metric
@@ -232,7 +231,7 @@ def not_recovered(facts: Facts) -> Value:
 @metric("recovery_timeouts", unit="count", harm="recovery_timeouts")
 def recovery_timeouts(facts: Facts) -> Value:
     """Times that no leader could serve clients by the recovery deadline, although no fault prevented it."""
-    return sum(1 for _ in find_recovery_timeouts(facts.start, facts.timeline, facts.faults))
+    return len(facts.recovery_timeouts)
 
 
 @metric("leadership_lost", unit="count")
@@ -623,8 +622,8 @@ class Metrics(Mapping[str, Value]):
 
     `leadersim show metrics` lists the names, units and definitions. Durations are in seconds, fractions lie
     between 0 and 1, and counts are integers. A value is None if the run had nothing to measure, or if it
-    ended too early, for example in the middle of a failover (see `at_least`). Values are computed on first
-    access.
+    ended too early, for example in the middle of a failover (see `at_least`). Totals such as
+    `split_brain_time` then hold their lower bound instead. Values are computed on first access.
 
     `violations.<property>` counts the violations of one property. It can be read for any property,
     but iteration includes it only for those that were violated. It is None if the run did not check that

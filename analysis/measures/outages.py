@@ -39,6 +39,7 @@ class Outage:
     leader_change: bool
     parts: tuple[tuple[OutageReason, int], ...] = ()  # each reason with its downtime, the largest first
     served_ns: int = 0  # for how long all clients were served, between the periods that it merges
+    after_end_ns: int = 0  # its downtime after the scenario's `duration`, which is not in `downtime_ns`
 
     @property
     def reason(self) -> OutageReason | None:
@@ -79,12 +80,12 @@ class Outage:
 def find_outages(
     start: RunStarted, timeline: Timeline, history: FaultHistory, changes: Sequence[LeaderChange]
 ) -> Iterator[Outage]:
-    """Yield the outages that began by `FaultHistory.counted_until_ns` or during `changes`, in time order.
+    """Yield the outages that began by `Timeline.watched_ns` or during `changes`, in time order.
 
     A leader that is cut off serves until its session expires, so the outage of a change can begin long after
     the change itself.
     """
-    counted_until_ns = max([history.counted_until_ns, *(change.to_ns for change in changes)])
+    counted_until_ns = max([timeline.watched_ns, *(change.to_ns for change in changes)])
     # A stall is dated from the start of its write, which may be that much earlier than the fault.
     margin_ns = start.client_timeout_ns
     was_healthy = True  # whether the run was free of outages until the first fault
@@ -115,7 +116,7 @@ def find_outages(
         yield Outage(
             from_ns,
             to_ns,
-            recovered=end_ns is not None,
+            recovered=end_ns is not None and not _may_resume(start, timeline, end_ns),
             unserved=unserved,
             downtime_ns=reasons.total(),
             fault=fault,
@@ -123,7 +124,17 @@ def find_outages(
             leader_change=is_within,
             parts=tuple((reason, part_ns) for reason, part_ns in reasons.most_common() if reason),
             served_ns=sum(duration_ns for moment, duration_ns in moments if moment.served == 1),
+            after_end_ns=measure_downtime_ns(timeline, max(from_ns, start.duration_ns), to_ns),
         )
+
+
+def _may_resume(start: RunStarted, timeline: Timeline, end_ns: int) -> bool:
+    """Return whether the run reached its deadline so soon after an outage that this may not be over.
+
+    Under heavy packet loss, one outage can have many short breaks. The deadline may fall into one by luck.
+    """
+    has_reached_deadline = timeline.to_ns >= timeline.watched_ns + start.recovery_bound_ns
+    return has_reached_deadline and timeline.to_ns - end_ns < start.client_timeout_ns
 
 
 def _find_direct_cause(
@@ -186,6 +197,14 @@ def _select_outages(timeline: Timeline, timeout_ns: int) -> Iterator[tuple[int, 
     for period in merged:
         if period.lacks_leader or period.to_ns is None or period.to_ns - period.from_ns > shortest_ns:
             yield period.from_ns, period.to_ns
+
+
+def find_ongoing_outage_ns(start: RunStarted, timeline: Timeline) -> int | None:
+    """Return when the outage began in which the run ends, even if it began too late to count, or None."""
+    for from_ns, to_ns in _select_outages(timeline, start.client_timeout_ns):
+        if to_ns is None:
+            return from_ns
+    return None
 
 
 def find_recovery_timeouts(

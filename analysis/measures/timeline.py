@@ -41,7 +41,15 @@ from analysis.measures.outage_reasons import OutageReason, find_reason, is_obstr
 from analysis.measures.released_locks import LockRelease, find_releases
 from analysis.measures.succession import Leader, Replacement, Succession
 from sim.trace.cluster_state import ClusterState
-from sim.trace.records import BecameLeader, FaultStarted, LeadershipChecked, Record, Resumed, get_start
+from sim.trace.records import (
+    BecameLeader,
+    FaultStarted,
+    LeadershipChecked,
+    Record,
+    Resumed,
+    find_end_of_watch_ns,
+    get_start,
+)
 
 Interval = tuple[int, int]
 """A start and an end in nanoseconds. The end is not part of it."""
@@ -105,6 +113,7 @@ class _Replay:
     def __init__(self, records: Sequence[Record]) -> None:
         releases = find_releases(records)
         self._end_ns: int = records[-1].at_ns
+        self._watched_ns = find_end_of_watch_ns(records)
         self._cluster = ClusterState(get_start(records))  # who runs, who leads, and which links are cut
         self._succession = Succession(self._cluster, releases)  # who replaced whom
         self._effects = FaultEffects(self._cluster, self._measure_reach)  # which fault did what
@@ -155,11 +164,7 @@ class _Replay:
 
     def _list_leaders(self) -> tuple[LeadershipClaim, ...]:
         cluster = self._cluster
-        return tuple(
-            LeadershipClaim(term, node)
-            for node, term in cluster.leader_terms.items()
-            if node in cluster.running and cluster.passes_check[node]
-        )
+        return tuple(LeadershipClaim(cluster.leader_terms[node], node) for node in cluster.acting_leaders)
 
     def _measure_reach(self, at_ns: int, stalled: Collection[str] = ()) -> float:
         """Return the fraction of the clients that reach an effective leader, or 1 while none is needed."""
@@ -187,6 +192,7 @@ class _Replay:
         return Timeline(
             self._end_ns,
             moments,
+            watched_ns=self._watched_ns,
             replacements=self._succession.replacements,
             releases=self._succession.releases,
             impairments=self._effects.impairments,
@@ -205,6 +211,8 @@ class Timeline:
     Attributes:
         to_ns: When the run ended.
         moments: The states in time order. The last one holds when the run ends.
+        watched_ns: The outages and leader changes that begin by this time count. After it, the run only
+            finishes what has begun.
         replacements: The leaders that were replaced, or were due to be when the run ended.
         releases: The times that a lock was released on purpose.
         impairments: When each contender was impaired.
@@ -217,6 +225,7 @@ class Timeline:
 
     to_ns: int
     moments: list[Moment]
+    watched_ns: int
     replacements: list[Replacement]
     releases: list[LockRelease]
     impairments: Impairments

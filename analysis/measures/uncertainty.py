@@ -14,7 +14,6 @@ from math import ceil, inf
 from typing import NamedTuple
 
 from analysis.measures import linearizability
-from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.distribution import Observed
 from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
 from analysis.measures.facts import Facts
@@ -23,7 +22,6 @@ from analysis.measures.metrics import ANOMALY_PREFIX, METRICS, Metrics
 from analysis.measures.timeline import overlap_ns
 from protocols.api import SECOND
 from protocols.common.tcp import ORPHAN_RETRY_LIMIT
-from sim.trace.expectation import HIGHER_IS_BETTER
 from sim.trace.records import ReadsChecked
 
 Fix = Mapping[str, str | int | list[str]]
@@ -37,7 +35,10 @@ _WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "avail
 _PROBLEMS_OF_A_STORE = ("stale_writes", "lost_writes")
 _COUNTS_OF_DOWNTIME = ("anomalies.jobs_missed", "operations.fail", "operations.info")
 """What an outage adds to for as long as it lasts, but is counted only within the duration."""
-_SHARES_HURT_BY_OUTAGES = ("availability", "failed_writes")
+_GROWS_IN_OUTAGE = {"downtime": inf, "availability": 0, "failed_writes": 1} | dict.fromkeys(
+    _COUNTS_OF_DOWNTIME, inf
+)
+"""The totals that get worse for as long as an outage lasts, each with its worst possible value."""
 _COUNTS_OF_EXCLUSION = ("violations", "violations.exclusive_leadership")
 _COUNTS_OF_A_FAST_LEADER = ("anomalies.admitted_over_limit", "anomalies.early_starts")
 _NEGLIGIBLE_GAIN_S = 0.01
@@ -61,19 +62,17 @@ def find_uncertainties(
     value = observed.value
     problem = METRICS[name].harm if name in METRICS else ""
     is_anomaly = name.startswith(ANOMALY_PREFIX)
+    yield from _find_unfinished(facts, name, value, threshold)
     obstacles = [reads.obstacle for reads in facts.of(ReadsChecked) if reads.obstacle]
     if name == "stale_reads" and obstacles:
         yield Uncertainty("reads-not-checked", fields={"reason": obstacles[0]})
     elif observed.censored:
         yield Uncertainty("expectation-undecided", fix=_lengthen(facts, threshold))
     if name in _WORST_SERVICE:
-        yield from _find_unseen_downtime(facts, name, value, threshold)
+        yield from _find_unseen_downtime(facts, name, value)
     yield from _find_unseen_waits(facts, name, value)
     if name == "handover_time" and _has_abandoned_handover(facts):
         yield Uncertainty("handover-abandoned")
-    yield from _extrapolate_share(facts, name, value, threshold)
-    if name in _COUNTS_OF_DOWNTIME:
-        yield from _extrapolate_count(facts, value)
     is_of_workload = problem in _PROBLEMS_OF_A_STORE or is_anomaly
     is_of_exclusion = name in _COUNTS_OF_EXCLUSION and "exclusive_leadership" in facts.end.checked
     is_of_split_brain = name in METRICS and METRICS[name].grows_in_split_brain
@@ -88,7 +87,31 @@ def find_uncertainties(
         yield from _find_untested_drift(facts, name, value)
 
 
-def _find_unseen_downtime(facts: Facts, name: str, value: float, threshold: float) -> Iterator[Uncertainty]:
+def _find_unfinished(facts: Facts, name: str, value: float, threshold: float) -> Iterator[Uncertainty]:
+    """Yield what a total lacks, because the last outage or split brain went on after the `duration`."""
+    if name == "split_brain_share" and facts.ends_in_split_brain and not facts.was_stopped:
+        yield Uncertainty("split-brain-not-counted", worst=1)
+    if name not in _GROWS_IN_OUTAGE:
+        return
+    if facts.ends_in_outage:
+        code = "expectation-undecided" if facts.was_stopped else "downtime-unfinished"
+        further_s = threshold if name == "downtime" else 0
+        yield Uncertainty(code, _GROWS_IN_OUTAGE[name], _lengthen(facts, further_s))
+    elif facts.downtime_after_end_ns and name not in ("downtime", "availability"):  # those include it
+        yield Uncertainty("downtime-unfinished", _extrapolate(facts, name, value), _lengthen(facts, 0))
+
+
+def _extrapolate(facts: Facts, name: str, value: float) -> float:
+    """Return the most that a count of failures could be if it included the downtime after the end."""
+    after_end_ns = facts.downtime_after_end_ns
+    if name == "failed_writes":
+        return min(1, value + after_end_ns / facts.availability.period_ns)
+    # 4 missed jobs in 2 s are fewer than 5 per 2 s, so with 14 s more there are at most 40.
+    counted_ns = facts.availability.downtime_ns
+    return (value + 1) * (counted_ns + after_end_ns) / counted_ns if counted_ns else inf
+
+
+def _find_unseen_downtime(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
     period_s = facts.availability.period_ns / SECOND
     delay_s = measure_delay_s(facts)
     if delay_s:
@@ -99,33 +122,8 @@ def _find_unseen_downtime(facts: Facts, name: str, value: float, threshold: floa
             "availability": value * period_s / (period_s + delay_s),
         }
         yield Uncertainty("startup-not-counted", with_delay_as_outage[name], {"warm_up": "auto"})
-    if name == "downtime" and (overrun_s := _measure_overrun_s(facts)):
-        yield Uncertainty("downtime-unfinished", value + delay_s + overrun_s, _lengthen(facts, threshold))
     if facts.may_miss_outages:
         yield Uncertainty("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
-
-
-def _extrapolate_share(facts: Facts, name: str, value: float, threshold: float) -> Iterator[Uncertainty]:
-    """Yield what a share of the period would be if the later outages and split brain had fallen into it.
-
-    Over 60 s, `availability: ">= 90%"` is the same limit as `downtime: "<= 6s"`, so it has the same outcome.
-    """
-    outage_s = _measure_overrun_s(facts) if name in _SHARES_HURT_BY_OUTAGES else 0
-    split_brain_s = _measure_late_split_brain_s(facts) if name == "split_brain_share" else 0
-    if not (outage_s or split_brain_s):
-        return
-    period_s = facts.availability.period_ns / SECOND
-    lost_share = (outage_s + split_brain_s) / period_s if period_s else inf
-    if name in HIGHER_IS_BETTER:
-        worst = max(0, value - lost_share)
-        required_share = threshold
-    else:
-        worst = min(1, value + lost_share)
-        required_share = 1 - threshold
-    # If the problem never ends, the limit is exceeded once this period is only the required share of the run.
-    further_s = period_s / required_share - period_s if 0 < required_share < 1 else 0
-    code = "downtime-unfinished" if outage_s else "split-brain-not-counted"
-    yield Uncertainty(code, worst, _lengthen(facts, further_s))
 
 
 def _find_unseen_waits(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
@@ -157,16 +155,6 @@ def _has_abandoned_handover(facts: Facts) -> bool:
         if was_leading and not has_changed:
             return True
     return False
-
-
-def _extrapolate_count(facts: Facts, count: float) -> Iterator[Uncertainty]:
-    """Yield what a count would be if it had kept its pace for the rest of the last outage."""
-    counted_s = facts.availability.downtime_ns / SECOND
-    overrun_s = _measure_overrun_s(facts)
-    if overrun_s:
-        # 4 missed jobs in 2 s are fewer than 5 per 2 s, so with 14 s more there are at most 40.
-        worst = (count + 1) * (counted_s + overrun_s) / counted_s if counted_s else inf
-        yield Uncertainty("downtime-unfinished", worst, _lengthen(facts, 0))
 
 
 def _find_unseen_writes(metrics: Metrics, value: float) -> Iterator[Uncertainty]:
@@ -357,19 +345,3 @@ def _was_delayed(facts: Facts) -> bool:
         return True
     was_blocked = overlap_ns(facts.timeline.blocked, 0, first_ns) > 0
     return was_blocked or first_ns > min(start.recovery_bound_ns, start.duration_ns // 3)
-
-
-def _measure_overrun_s(facts: Facts) -> float:
-    """Return the downtime of the outages after the period. It is infinite if the last one never ended."""
-    if facts.first_leader_ns is None or (facts.outages and not facts.outages[-1].recovered):
-        return inf
-    end_ns = facts.outages[-1].to_ns if facts.outages else facts.first_leader_ns
-    return measure_downtime_ns(facts.timeline, facts.availability.to_ns, end_ns) / SECOND
-
-
-def _measure_late_split_brain_s(facts: Facts) -> float:
-    """Return the time of split brain after the period. It is infinite if the last incident never ended."""
-    if facts.ends_in_split_brain:
-        return inf
-    incidents = [(incident.from_ns, incident.to_ns) for incident in facts.split_brain]
-    return overlap_ns(incidents, facts.availability.to_ns, facts.duration_ns) / SECOND

@@ -48,7 +48,13 @@ def part_of(downtime_ns: float, part_ns: float, reason: OutageReason) -> str:
 def downtime_of(outage: Outage) -> str:
     """Return the downtime of an outage, which is a lower bound if the outage did not end."""
     downtime = format_duration(outage.downtime_ns)
+    if _is_after_end(outage):
+        downtime = f"{format_duration(outage.after_end_ns)} after the end"
     return downtime if outage.recovered else f"at least {downtime}"
+
+
+def _is_after_end(outage: Outage) -> bool:
+    return outage.after_end_ns > 0 and not outage.downtime_ns
 
 
 def remarks_on(outage: Outage) -> Iterator[str]:
@@ -62,5 +68,5 @@ def remarks_on(outage: Outage) -> Iterator[str]:
         yield f"some clients were not served for {length}"
     elif not outage.is_total:
         yield f"service was intermittent for {length}"
-    elif outage.duration_ns > NOTABLE * outage.downtime_ns:
+    elif outage.duration_ns > NOTABLE * outage.downtime_ns and not _is_after_end(outage):
         yield f"the outage lasted {length} in total"

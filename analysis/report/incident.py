@@ -21,6 +21,7 @@ from analysis.formatting import (
     format_share,
     format_time_share,
 )
+from analysis.measures.distribution import Observed, format_observed
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
@@ -43,6 +44,7 @@ from analysis.replay_command import ReplayCommand
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import IF_INTENDED, TO_DECIDE
+from protocols.api import SECOND
 from sim.trace.wording import join_words
 
 _EVENTS_MAX = 12
@@ -187,7 +189,7 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
         yield Paragraph("The downtime was not measured.")
         return
     period = f"from {_time(measured.from_ns, facts)} to {_time(measured.to_ns, facts)}"
-    if not measured.downtime_ns and not outages:
+    if not (measured.downtime_ns or facts.downtime_after_end_ns or outages):
         yield Paragraph(f"There was no downtime {period}.")
         return
     downtime = format_duration(measured.downtime_ns)
@@ -201,6 +203,9 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
         yield Paragraph(f"{total}. The service was available {share} of the time {period}.")
     else:
         yield Paragraph(f"{total}. There was a leader {share} of the time {period}.")
+    if facts.downtime_after_end_ns:
+        after_end = Observed(facts.downtime_after_end_ns / SECOND, facts.ends_in_outage)
+        yield Paragraph(f"After that, there was another {format_observed(after_end)} of downtime.")
     longest = sorted(outages, key=attrgetter("downtime_ns"), reverse=True)[:_OUTAGES_MAX]
     rows = []
     for outage in sorted(longest, key=attrgetter("from_ns")):

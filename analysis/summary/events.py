@@ -377,8 +377,10 @@ def _waits(facts: Facts) -> Iterator[Event]:
 def _problems(facts: Facts) -> Iterator[Event]:
     for number, incident in enumerate(facts.split_brain):
         nodes = list(dict.fromkeys(incident.nodes))
-        duration = incident.duration_ns / SECOND
-        effect = f"{join_words(nodes)} led for {format_seconds(duration)}"
+        duration = format_duration(incident.duration_ns)
+        if not incident.recovered:
+            duration = f"at least {duration}"
+        effect = f"{join_words(nodes)} led for {duration}"
         weight = inf if number < _ALIKE_MAX else incident.duration_ns
         yield Event(incident.from_ns, "split brain began", (effect,), weight)
     for lost in facts.of(AnomalyDetected):

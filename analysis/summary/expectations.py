@@ -21,10 +21,12 @@ def tabulate_expectations(checks: Sequence[CheckResult], runs: Runs) -> Table:
     columns = [Column(), Column(names_row=True), Column("expected")]
     rows = [[_OUTCOMES[check.outcome], check.name, check.limit] for check in checks]
     figures = [_list_figures(check, runs) for check in checks]
+    has_words = any(check.after_end_s for check in checks)  # a column of numbers is never wrapped
     for title in _TITLES:
         cells = [own.get(title, "") for own in figures]
         if any(cells):
-            columns.append(Column(title, "number"))
+            is_prose = has_words and title != "affected runs"
+            columns.append(Column(title) if is_prose else Column(title, "number"))
             for row, cell in zip(rows, cells, strict=True):
                 row.append(cell)
     return Table(columns, rows)

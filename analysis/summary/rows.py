@@ -59,6 +59,7 @@ def rows_of(
         "warm_up_length": start.warm_up_ns / 1e9,
         "period_end": facts.availability.to_ns / 1e9,
         "period": facts.availability.period_ns / 1e9,
+        "downtime_after_end": facts.downtime_after_end_ns / 1e9,
         "startup_delay": measure_delay_s(facts),
     }
     run |= _describe_longest_election(facts)

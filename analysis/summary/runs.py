@@ -262,6 +262,22 @@ class Runs:
         return self.distribution(metric).percentile(name)
 
     @property
+    def downtime_after_end(self) -> Distribution:
+        """The downtime after the scenario's `duration`, in the runs that had any."""
+        unfinished = self.lower_bounds("longest_outage")
+        times = self.above_zero("downtime_after_end")
+        by_seed = {seed: Observed(time, seed in unfinished) for seed, time in times.items()}
+        return Distribution("downtime after the end", "seconds", by_seed)
+
+    @property
+    def whole_downtimes(self) -> dict[int, float]:
+        """The downtime of each run by its seed, including that after the scenario's `duration`."""
+        times = self._read_values("downtime")
+        for seed, after_end in self.above_zero("downtime_after_end").items():
+            times[seed] += after_end
+        return times
+
+    @property
     def runs_with_election_time(self) -> int:
         """The number of runs that had a leader change whose election could be timed."""
         return self.distribution("election_time").runs

@@ -28,8 +28,17 @@ from sim.trace import records
 from sim.trace.records import AnomalyDetected, Resumed, Violated, WriteReachedStore
 from sim.trace.run_data import Run
 
-Subject = Violated | WriteReachedStore | AnomalyDetected | SplitBrain | Outage | LeaderChange
-"""What a chain can explain. `Facts` has all of them. A `WriteReachedStore` is a stale write."""
+
+@dataclass(frozen=True, slots=True)
+class WaitForLeader:
+    """A period without a leader that is not an outage, such as the first election."""
+
+    from_ns: int
+    to_ns: int
+
+
+Subject = Violated | WriteReachedStore | AnomalyDetected | SplitBrain | Outage | LeaderChange | WaitForLeader
+"""What a chain can explain. A `WriteReachedStore` is a stale write."""
 
 MAX_STEPS = 16
 """The length from which steps of the protocol are left out. Faults and the harm always stay."""
@@ -124,6 +133,8 @@ def _incident(facts: Facts, traffic: Traffic, subject: Subject) -> _Incident:
     match subject:
         case Outage():
             return _outage(facts, subject)
+        case WaitForLeader():
+            return _wait_for_leader(facts, subject)
         case LeaderChange():
             return _Incident(subject.from_ns, subject.to_ns, [], _horizon_ns(facts, subject, subject.from_ns))
         case SplitBrain():
@@ -169,6 +180,20 @@ def _outage(facts: Facts, outage: Outage) -> _Incident:
     during = (each for each in facts.leader_changes if each.from_ns <= outage.from_ns <= each.to_ns)
     from_ns = min((each.from_ns for each in during), default=outage.from_ns)
     return _Incident(from_ns, outage.to_ns, harm, _horizon_ns(facts, outage, from_ns))
+
+
+def _wait_for_leader(facts: Facts, wait: WaitForLeader) -> _Incident:
+    duration = (wait.to_ns - wait.from_ns) / SECOND
+    key = "chain-wait-lasted"
+    sentence = "there was still no leader that could serve clients after {duration:seconds}"
+    if facts.timeline.moments[facts.timeline.index_at(wait.to_ns)].effective:
+        key = "chain-wait-ended"
+        sentence = "a leader could serve clients, after a wait of {duration:seconds}"
+    harm = [
+        chain_step(wait.from_ns, "chain-wait-began", "the wait for a leader began"),
+        chain_step(wait.to_ns, key, sentence, duration=duration),
+    ]
+    return _Incident(wait.from_ns, wait.to_ns, harm)
 
 
 def _horizon_ns(facts: Facts, subject: Outage | LeaderChange, from_ns: int) -> int:

@@ -624,7 +624,7 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
     if explained != "longest_outage":  # a write that is still on its way may be the very harm
         tolerated.discard("stale-writes-pending")
     if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
-        tolerated.add("not-recovered")
+        tolerated.update(["not-recovered", "outages-recurring"])
     if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
         tolerated.update([*WEAK_SCENARIO, "fault-missed"])
     if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:

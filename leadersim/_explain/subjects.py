@@ -9,7 +9,7 @@ from analysis.measures import linearizability
 from analysis.measures.election_time import TIMES, select_changes
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import HEADLINE_ANOMALIES, anomaly_metric
-from leadersim._explain.chain import Subject
+from leadersim._explain.chain import Subject, WaitForLeader
 from sim.attempt import EXCEPTION
 from sim.invariants import PROPERTIES
 from sim.trace.expectation import VIOLATION_PREFIX
@@ -29,12 +29,25 @@ def subject_of(facts: Facts, name: str) -> Subject | None:
     incidents = _list_incidents(facts, name.removeprefix(VIOLATION_PREFIX))
     if incidents is not None:
         return next(iter(incidents), None)
+    if name == "startup_time":
+        first_ns = facts.first_leader_ns
+        return WaitForLeader(facts.start.at_ns, facts.duration_ns if first_ns is None else first_ns)
+    if name == "recovery_timeouts" and facts.longest_recovery_timeout:
+        return _find_outage_around(facts, *facts.longest_recovery_timeout)
     changes = select_changes(facts.leader_changes, name)
     longest_change = max(changes, key=lambda each: each.to_ns - each.from_ns, default=None)
     longest_outage = max(facts.outages, key=attrgetter("duration_ns"), default=None)
     if name in _OF_CHANGES:
         return longest_change or longest_outage
     return longest_outage or longest_change
+
+
+def _find_outage_around(facts: Facts, from_ns: int, to_ns: int) -> Subject:
+    """Return the outage that a wait for a leader is part of, or else the wait itself."""
+    for outage in facts.outages:
+        if outage.from_ns <= from_ns < outage.to_ns:
+            return outage
+    return WaitForLeader(from_ns, to_ns)
 
 
 def _list_incidents(facts: Facts, name: str) -> Sequence[Subject] | None:

@@ -1,4 +1,4 @@
-"""Decides when a run ends, so that it does not end in the middle of a failover."""
+"""Decides when a run ends, so that its `duration` hides nothing that its faults do."""
 
 from __future__ import annotations
 
@@ -7,40 +7,41 @@ from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 from protocols.common.tcp import MAXIMUM_RTO
+from sim.engine.kernel import LONG_AGO_NS
 from sim.trace.cluster_state import ClusterState
-from sim.trace.records import BecameLeader, LostLeadership, Record, get_start
+from sim.trace.records import (
+    BecameLeader,
+    LostLeadership,
+    ReadyToServe,
+    Record,
+    find_end_of_watch_ns,
+    find_last_fault_change_ns,
+    get_start,
+)
 from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:
     from sim.engine.world import AwaitedDeliveries, World
     from sim.faults.nemesis import FaultEnd
-    from sim.workloads.client_failures import ClientFailures
 
 RECOVERY_TIMERS = 10
 """The default recovery bound, in multiples of the protocol's longest timer."""
 
-QUIET_TIMEOUTS = 10
-"""For how many client timeouts after a recovery in the extension any slow request prolongs the run."""
-
 
 class RunEnd:
-    """Ends a run after its duration, once an effective leader serves its clients and no change is due.
+    """Ends a run once it has seen what its faults do.
 
-    Until then the run continues without new faults, for at most `extension_ns`. This lets the last leader
-    change and the last outage be measured in full. A random fault may strike just before the end, so the
-    extension starts only when the random faults have ended, or after another `duration`.
+    No fault begins after the `duration`, but the run *watches* the start and the end of every fault for
+    `RunStarted.watch_ns`. It then ends as soon as the cluster is healthy, and at the latest `extension_ns`
+    after the watch. With a lease of 4 s, which has a watch of 8 s:
 
-    Much harm is done when a fault ends. So the run also waits for the faults that end within the extension,
-    and for the writes of replaced leaders that TCP can still deliver:
+        5 s n1 paused   9 s n2 elected   20 s `duration`   35 s n1 resumes, and writes   43 s end
 
-        5 s n1 paused   9 s n2 elected   20 s `duration`   35 s n1 resumes, and writes   39 s end
+    *Healthy* means that a leader serves, no election is due, no write of a former leader is under way, and no
+    request has failed for two client timeouts.
 
-    A slow request may be the start of an outage, so the run waits one client timeout for its outcome. If no
-    request fails meanwhile, the run ends, even if another one is slow by then. Otherwise a steady client
-    whose requests all take a little longer would keep a healthy run going until its limit.
-
-    Under packet loss, however, a second without a failure is mere luck. So once a request has failed in the
-    extension, the run keeps waiting for slow requests until none has failed for `QUIET_TIMEOUTS`.
+    Much harm is done when a fault ends, so the run waits for that too. Raft's extension may be only 3 s, so
+    it waits up to another `duration` longer. A fault that ends even later is treated as permanent.
     """
 
     def __init__(
@@ -57,51 +58,44 @@ class RunEnd:
         self._state = ClusterState(get_start(world.trace.events))
         self._seen = 0
         self._was_released = False  # whether a lock was held and released again during the extension
-        self._has_waited = False  # whether only a slow request kept the last check from ending the run
-        self._latest_ns = world.scenario.duration_ns + extension_ns
+        self._elected_ns = LONG_AGO_NS  # when a leader was last elected, or became ready to serve
+        self._awaited_ns: list[int] = []  # the ends of the faults that the run waits for
 
     def extend(self, _: object) -> None:
-        """At the scenario's duration, decide when the run may end at the earliest and at the latest."""
+        """At the scenario's duration, decide which faults to wait for."""
         world = self._world
-        ends = self._list_fault_ends()
-        last_random_ns = max((end.at_ns for end in ends if end.is_random), default=world.now)
-        self._latest_ns = min(last_random_ns, 2 * world.now) + self._extension_ns
-        awaited_ns = [end.at_ns for end in ends if end.at_ns <= self._latest_ns]
-        if not awaited_ns:
-            self._check(None)
-            return
-        earliest_ns = max(awaited_ns) + self._state.start.settling_ns
-        # A node that returns can depose the leader, and that failover needs its time too.
-        self._latest_ns = max(self._latest_ns, earliest_ns + self._extension_ns)
-        world.kernel.call_at(earliest_ns, self._check)
+        watched_ns = find_end_of_watch_ns(world.trace.events)
+        latest_ns = max(watched_ns, 2 * world.scenario.duration_ns) + self._extension_ns
+        self._awaited_ns = [end.at_ns for end in self._list_fault_ends() if end.at_ns <= latest_ns]
+        self._check(None)
 
     def _check(self, _: object) -> None:
-        """End the run if it has settled or the wait is over. Otherwise check again later."""
+        """End the run if the cluster is healthy or the wait is over. Otherwise check again later."""
         world = self._world
+        watched_ns = find_end_of_watch_ns(world.trace.events, self._awaited_ns)
+        if world.now < watched_ns:
+            world.kernel.call_at(watched_ns, self._check)
+            return
+
         state = self._current_state()
         stalled = [node for node in state.leader_terms if self._is_stalled(node)]
         leaders = state.effective_leaders(stalled)
-        has_settled = self._was_released
-        latest_ns = self._latest_ns
-        has_slow_request = False
+        is_healthy = self._was_released
+        latest_ns = watched_ns + self._extension_ns
         if leaders:
-            # A client that is cut off stays so, and waiting for it would only prolong a split brain.
+            # A client that is cut off stays so, and waiting for it would show nothing new.
             clients = [client for client in state.running_clients if state.reaches_any(client, leaders)]
             overdue = self._list_overdue([*clients, *state.start.resources])
-            failures = self._list_failures(clients)
+            is_settled = not state.is_change_due() and not self._may_rival_step_down()
             if overdue:  # even a healthy leader may have nothing to deliver for one interval
                 latest_ns += max(deliveries.interval_ns for deliveries in overdue)
-            elif not any(client.is_failing() for client in failures) and not state.is_change_due():
-                has_slow_request = any(client.has_slow_request() for client in failures)
-                is_slow_but_healthy = self._has_waited and not self._has_recent_failure(failures)
-                if not has_slow_request or is_slow_but_healthy:
-                    has_settled = True
-        self._has_waited = has_slow_request
+            elif is_settled and all(self._is_served(client, watched_ns) for client in clients):
+                is_healthy = True
         if any(state.reaches_resource(write.node) for write in world.list_pending_writes()):
-            has_settled = False
+            is_healthy = False
             latest_ns += MAXIMUM_RTO  # the longest time between two retransmissions
 
-        if has_settled:
+        if is_healthy:
             world.stop("duration")
         elif world.now >= latest_ns:
             world.stop("duration" if leaders else "no leader")
@@ -113,24 +107,43 @@ class RunEnd:
         awaited = self._world.deliveries
         return [awaited[node] for node in nodes if node in awaited and awaited[node].is_overdue()]
 
-    def _list_failures(self, clients: Sequence[str]) -> list[ClientFailures]:
-        failures = []
-        for client in clients:
-            process: object = self._world.nodes[client].process
-            if isinstance(process, RetryingClient):
-                failures.append(process.failures)
-        return failures
+    def _may_rival_step_down(self) -> bool:
+        """Return whether there are several leaders, and the watch is not yet over on the clock of one.
 
-    def _has_recent_failure(self, failures: Sequence[ClientFailures]) -> bool:
-        scenario = self._world.scenario
-        since_ns = max(scenario.duration_ns, self._world.now - QUIET_TIMEOUTS * scenario.client_timeout_ns)
-        return any(client.was_failing_after(since_ns) for client in failures)
+        A leader whose clock runs at half speed keeps a lease of 30 s for 60 s. Rivals that have outlasted the
+        watch on their own clocks, as in a partition of Bully, would stay for ever.
+        """
+        world = self._world
+        leaders = self._state.acting_leaders
+        changed_ns = find_last_fault_change_ns(world.trace.events)
+        if len(leaders) < 2 or changed_ns is None:
+            return False
+        slowest_gain_ns = min(world.nodes[leader].clock.gain_ns() for leader in leaders)
+        return world.now + slowest_gain_ns < changed_ns + self._state.start.watch_ns
+
+    def _is_served(self, client: str, watched_ns: int) -> bool:
+        """Return whether a client's last outage is over, and no outage that would count is beginning."""
+        world = self._world
+        process: object = world.nodes[client].process
+        if not isinstance(process, RetryingClient):
+            return True
+        failures = process.failures
+        timeout_ns = world.scenario.client_timeout_ns
+        # A request that is sent within one timeout after an outage can prolong it, and takes another to fail.
+        if failures.is_failing() or failures.was_failing_after(world.now - 2 * timeout_ns):
+            return False
+        # An outage is dated from when its first request was sent. To wait for later requests too would keep a
+        # healthy run going for as long as all its requests are a little slow.
+        sent_by_ns = max(watched_ns, self._elected_ns + timeout_ns)
+        return not failures.has_slow_request(sent_by_ns)
 
     def _current_state(self) -> ClusterState:
         events = self._world.trace.events
         for record in events[self._seen :]:
             if isinstance(record, (BecameLeader, LostLeadership)):
                 self._was_released = self._is_late_release(record, self._state)
+            if isinstance(record, (BecameLeader, ReadyToServe)):
+                self._elected_ns = record.at_ns
             if self._state.apply(record):
                 self._state.raise_fence()
         self._seen = len(events)

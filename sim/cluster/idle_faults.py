@@ -16,7 +16,7 @@ from sim.faults.disk_and_clock import DiskFault, Drift
 from sim.faults.network import Bridge, Cut, Flap, LinkFault, Partition, Ring
 from sim.faults.process import Restart
 from sim.syntax.selectors import resolve_static
-from sim.trace.records import FaultStarted, LinksCut, LinksHealed, LockDeleted, Record, Started
+from sim.trace.records import FaultStarted, LinksCut, LinksHealed, LockDeleted, Record
 
 _EMPTY_WITH_FEW_SERVERS = {"minority", "minority without the leader"}
 
@@ -35,11 +35,8 @@ def find_idle_faults(world: World, faults: Sequence[Fault]) -> Iterator[tuple[in
 def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultStarted]) -> str:
     """Return why no occurrence of a fault had an effect, or "" if one may have had."""
     hits = [record for record in occurrences if not record.missed]
-    times_ns = {hit.at_ns for hit in hits}
-    if isinstance(fault, Restart) and _has_started_nobody(world, fault, times_ns):
-        return (
-            "None of the selected nodes was down. To restart a crashed node, add `for:` to the crash instead."
-        )
+    if isinstance(fault, Restart):
+        return _explain_idle_restart(world, fault, hits)
     if not hits:
         words = {part for selector in fault.selectors for part in selector.parts}
         if len(world.servers) < 3 and words & _EMPTY_WITH_FEW_SERVERS:
@@ -48,6 +45,11 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
                 "instead."
             )
         return ""
+    if all(hit.changed_nothing for hit in hits):
+        return (
+            "The selected nodes were already down or paused. Select other nodes, or let the earlier fault "
+            "end first."
+        )
     return _explain_idle_hits(world, fault, hits)
 
 
@@ -110,8 +112,10 @@ def _are_unconnected(world: World, nodes: Set[str]) -> bool:
     return not any(link.sent for pair, link in world.network.links.items() if role.issuperset(pair))
 
 
-def _has_started_nobody(world: World, fault: Restart, times_ns: Set[int]) -> bool:
-    """Return whether a word such as `leader` chose other nodes for a restart than it had for the crash."""
+def _explain_idle_restart(world: World, fault: Restart, hits: Sequence[FaultStarted]) -> str:
+    """Return a reason if a word such as `leader` chose other nodes for the restart than for the crash."""
     if world.protocol.daemons or resolve_static(fault.restart, world.group, world.regions) is not None:
-        return False  # a daemon starts without a record, and `restart: all` may be a precaution
-    return not any(type(record) is Started and record.at_ns in times_ns for record in world.trace.events)
+        return ""  # a daemon can be down on a node that is up, and `restart: all` may be a precaution
+    if not all(hit.changed_nothing for hit in hits):
+        return ""
+    return "None of the selected nodes was down. To restart a crashed node, add `for:` to the crash instead."

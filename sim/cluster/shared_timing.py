@@ -6,12 +6,16 @@ but only until something happens at a fixed time:
 
     warm-up: random   10 s: handover   15 s, 20 s, ... 40 s: the new leader renews   40 s: crash
 
+With random election timeouts, as in Raft, a crash or a partition does not align the seeds, because the next
+leader wins at a random time.
+
 The rule looks only at the scenario, so that it also works where each seed is a test of its own.
 """
 
 from __future__ import annotations
 
 from collections.abc import Iterator
+from math import inf
 from typing import NamedTuple
 
 from protocols.api import SECOND, timeout_fields
@@ -29,7 +33,7 @@ class SharedTiming(NamedTuple):
 
 
 def find_shared_timing(topology: Topology) -> Iterator[SharedTiming]:
-    """Yield each fault at a fixed time, except for the first one after a random start.
+    """Yield each fault at a fixed time, unless the start was random and no earlier fault has undone that.
 
     An earlier fault at a random time does not count, since it cannot align the seeds.
     """
@@ -45,17 +49,29 @@ def find_shared_timing(topology: Topology) -> Iterator[SharedTiming]:
         is_part_of_start = fault.fixed_at == 0 and scenario.warm_up == 0
         if _has_fixed_time(fault, cycle_ns) and not is_part_of_start:
             fixed[name] = fault
-    first_ns = min((fault.first_time[1] for fault in fixed.values()), default=0)
+
+    aligned_ns = inf  # from when on the seeds may share their timing
+    for fault in fixed.values():
+        if not (has_random_election and _keeps_timing_random(fault)):
+            aligned_ns = min(aligned_ns, fault.first_time[1])
 
     for name, fault in fixed.items():
-        is_first = _occurs_once(fault) and fault.first_time[1] == first_ns
-        is_varied = is_first and has_random_start
+        last_ns = fault.first_time[1] if fault.occurs_once else inf
+        is_varied = has_random_start and fault.when is None and last_ns <= aligned_ns
         if not is_varied and not _is_repair(fault):
             yield SharedTiming(name, _advise(scenario, fault, cycle_ns))
 
 
-def _occurs_once(fault: Fault) -> bool:
-    return fault.at is not None and fault.every is None
+def _keeps_timing_random(fault: Fault) -> bool:
+    """Return whether the leader after this fault has either kept its rhythm, or won after a random timeout.
+
+    A handover elects a leader at once. The end of a pause makes all overdue timers fire, and the end of a
+    partition that holds its messages back delivers them all.
+    """
+    holds_messages = getattr(fault, "mode", "drop") == "hold"
+    if fault.graceful or holds_messages or fault._has_own_effect():
+        return False
+    return fault.category in ("crash", "partition") or _is_repair(fault)
 
 
 def _has_fixed_time(fault: Fault, cycle_ns: int) -> bool:
@@ -90,8 +106,12 @@ def _advise(scenario: Scenario, fault: Fault, cycle_ns: int) -> str:
         return f"`jitter: {_write_seconds(_choose_jitter_ns(fault, cycle_ns))}`"
     earliest_ns = fault.at.earliest if isinstance(fault.at, TimeRange) else fault.at
     latest_ns = earliest_ns + cycle_ns
+    limits_share = any(expectation.limits_share for expectation in scenario.expect)
+    if latest_ns >= scenario.duration_ns and limits_share:  # a longer `duration` would dilute that limit
+        latest_ns = fault.first_time[1]
+        earliest_ns = max(0, latest_ns - cycle_ns)
     advice = f"`at: {_write_seconds(earliest_ns)}..{_write_seconds(latest_ns)}`"
-    if latest_ns >= scenario.duration_ns:
+    if latest_ns >= scenario.duration_ns and not limits_share:
         advice += f" with `duration: {_write_seconds(scenario.duration_ns + cycle_ns)}`"
     repairs_ns = [other.first_time[1] for other in scenario.faults if _is_repair(other)]
     if scenario.liveness is not None:

@@ -79,10 +79,10 @@ class Node:
 
     __slots__ = (
         "_cpu", "_create", "_ending", "_is_watched", "_loopback", "_overdue", "_passes_check", "_random",
-        "_registered", "_restart_due", "_supervisor", "_table", "_tcp_timer", "boots", "clock", "contends",
+        "_registered", "_supervisor", "_table", "_tcp_timer", "boots", "clock", "contends",
         "disk", "down_table", "frozen", "handlers", "has_own_token", "host", "host_up", "inbox",
-        "incarnation", "kernel", "leading_term", "name", "network", "paused", "process", "stopping", "tcp",
-        "terms", "trace",
+        "incarnation", "is_restart_due", "kernel", "leading_term", "name", "network", "paused", "process",
+        "stopping", "tcp", "terms", "trace",
     )  # fmt: skip
 
     def __init__(
@@ -118,7 +118,7 @@ class Node:
         self.stopping = False  # the process has received SIGTERM
         self._ending = False  # the process ends as soon as its current handler returns
         self._supervisor = Supervisor(restart)
-        self._restart_due = False  # the supervisor is waiting to restart the process
+        self.is_restart_due = False  # the supervisor is waiting to restart the process
 
         # Its leadership.
         self.contends = True  # false for a server that can only lead its own service
@@ -160,7 +160,7 @@ class Node:
             return
         self.incarnation += 1
         self._supervisor.on_started(self.now, by_supervisor)
-        self._restart_due = False
+        self.is_restart_due = False
         self._ending = False
         self.stopping = False
         if not self.host_up:
@@ -198,7 +198,7 @@ class Node:
             survivors: How many unsynced records reach the disk anyway (a torn write).
             by_itself: Whether the process brought it about, and no fault.
         """
-        self._restart_due = False
+        self.is_restart_due = False
         if self.process is None:
             if not host_up:
                 self._power_off()
@@ -418,10 +418,10 @@ class Node:
 
     def _restart_after(self, delay_ns: int) -> None:
         incarnation = self.incarnation
-        self._restart_due = True
+        self.is_restart_due = True
 
         def restart(_: object) -> None:
-            if self._restart_due and self.incarnation == incarnation:
+            if self.is_restart_due and self.incarnation == incarnation:
                 self.start(by_supervisor=True)
 
         self.kernel.call_at(self.now + delay_ns, restart)

@@ -20,7 +20,7 @@ from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon
 from sim.rng.distributions import Constant, get_for_node
 from sim.syntax.base import Factor, PositiveDuration
 from sim.syntax.distributions import FaultDuration
-from sim.syntax.selectors import Targets
+from sim.syntax.selectors import Fitness, Targets
 from sim.trace.wording import name_nodes, name_parts, were
 
 if TYPE_CHECKING:
@@ -52,6 +52,9 @@ class Crash(ProcessFault):
             return f"{name_nodes(on.targets)} crashed"
         return f"{self._daemon(on).name} crashed on {name_nodes(on.targets)}"
 
+    def _fitness_of(self, node: Node) -> Fitness:
+        return _rate(node, can_act=node.up or node.is_restart_due)
+
     def begin(self, on: ActiveFault) -> None:
         """Kill the targets. Each restarts when the last fault that keeps it down ends."""
         if self.process is None:
@@ -78,6 +81,9 @@ class PowerOff(Fault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 and n2 lost power"."""
         return f"{name_nodes(on.targets)} lost power"
+
+    def _fitness_of(self, node: Node) -> Fitness:
+        return _rate(node, can_act=node.host_up)
 
     def begin(self, on: ActiveFault) -> None:
         """Power the targets off. Each restarts when the last fault that keeps it down ends."""
@@ -127,6 +133,18 @@ def decides_with_disk(protocol: api.ProtocolSpec, role: api.Role) -> bool:
     """Return whether the election relies on the disks of a role. Those of a lock's clients are their own."""
     is_client = protocol.is_service and not protocol.peers and role.name == "contender"
     return has_disk(protocol, role) and not is_client
+
+
+def _rate(node: Node, can_act: bool) -> Fitness:
+    """Return the fitness of a node for a fault that takes it out of service.
+
+    A crash can act on a paused follower. But whoever pauses a follower and then crashes one means to lose two
+    nodes, so the crash prefers a follower that is running.
+    """
+    if not can_act:
+        return Fitness.NONE
+    is_running = node.up and not (node.paused or node.stopping)
+    return Fitness.FULL if is_running else Fitness.PARTIAL
 
 
 def _kill(on: ActiveFault, cause: str, host_up: bool) -> None:
@@ -184,6 +202,9 @@ class Stop(ProcessFault):
         deciding = [node for node in on.nodes if node.leading_term is not None] or on.nodes
         return all(node.process is None or _hands_over(node.process) for node in deciding)
 
+    def _fitness_of(self, node: Node) -> Fitness:
+        return _rate(node, can_act=node.up or node.is_restart_due)
+
     def begin(self, on: ActiveFault) -> None:
         """Ask the targets to exit. One that still runs after the grace period or at its restart is killed."""
         if self.process is not None:
@@ -233,6 +254,9 @@ class Restart(Fault):
         """Return whether the machine is off, so that it boots with all its nodes."""
         return not node.host_up
 
+    def _fitness_of(self, node: Node) -> Fitness:
+        return Fitness.NONE if node.up else Fitness.FULL
+
     def begin(self, on: ActiveFault) -> None:
         """Start the targets, and cancel the restarts that earlier faults scheduled for them."""
         for node in on.nodes:
@@ -265,6 +289,9 @@ class Pause(ProcessFault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1 was paused"."""
         return self._describe_hit(on, "paused")
+
+    def _fitness_of(self, node: Node) -> Fitness:
+        return _rate(node, can_act=node.up and not node.paused)
 
     def begin(self, on: ActiveFault) -> None:
         """Pause the targets. A process that crashes and restarts during the pause is no longer paused."""

@@ -199,6 +199,11 @@ class ClusterState:
         highest = max((self.ranks[node] for node in self.leader_terms), default=0)
         return [node for node in self.leader_terms if self.ranks[node] == highest]
 
+    @property
+    def acting_leaders(self) -> list[str]:
+        """The leaders that are running, and would pass their own leadership check."""
+        return [node for node in self.leader_terms if node in self.running and self.passes_check[node]]
+
     def effective_leaders(self, stalled: Container[str] = ()) -> list[str]:
         """Return the leaders that a client reaches and whose writes would be accepted.
 

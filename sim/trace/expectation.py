@@ -20,6 +20,8 @@ PERCENTILE = re.compile("p[5-9][0-9]")
 """The suffix of an expectation on a percentile. One without a suffix applies to the worst run."""
 _RUNS_FOR_A_MEDIAN = 5
 HIGHER_IS_BETTER = ("availability", "operations", "operations.ok", "accepted_writes")
+SHARES = ("availability", "split_brain_share", "failed_writes")
+"""The metrics that are a fraction of the `duration`, or of the requests in it."""
 MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
 
 _REMOVED_METRICS = {
@@ -91,6 +93,11 @@ class Expectation:
     def is_limit(self) -> bool:
         """Whether a bad enough value fails the condition, as with `downtime < 1s` but not `outages >= 1`."""
         return not self.holds(0.0 if self.metric in HIGHER_IS_BETTER else math.inf)
+
+    @property
+    def limits_share(self) -> bool:
+        """Whether it limits one of the `SHARES`, so that a longer `duration` would make it easier to meet."""
+        return self.metric in SHARES and self.is_limit
 
     @property
     def allows_any(self) -> bool:

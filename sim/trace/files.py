@@ -22,7 +22,7 @@ from sim.trace.records import BY_KIND, Record, RunEnded, RunStarted, as_dict
 from sim.untrusted.files import open_file
 
 FORMAT = "leadersim-trace"
-VERSION = 12
+VERSION = 13
 _KIND = re.compile(rb'\{"kind": ?"(\w+)",')
 _CONTROL = re.compile(rb"(?<!\\)(?:\\\\)*\\u00(?:[01]|7[fF]|[89])")  # as JSON writes it
 

@@ -66,14 +66,16 @@ class ClientFailures:
             return True
         return any(self._world.now - sent_ns > self._timeout_ns for sent_ns, _ in self._open.values())
 
-    def has_slow_request(self) -> bool:
+    def has_slow_request(self, sent_by_ns: int) -> bool:
         """Return whether a request that followed the last timely success has waited a tenth of the timeout.
 
-        Most requests take far less, so this one may be about to fail.
+        Most requests take far less, so this one may be about to fail. Those sent after `sent_by_ns` are
+        ignored.
         """
         for sent_ns, period in self._open.values():
             if period is self._period:
-                return 10 * (self._world.now - sent_ns) > self._timeout_ns
+                is_slow = 10 * (self._world.now - sent_ns) > self._timeout_ns
+                return is_slow and sent_ns <= sent_by_ns
         return False
 
     def interrupt(self, *event: object) -> None:

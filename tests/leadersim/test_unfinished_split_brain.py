@@ -35,12 +35,18 @@ def test_the_playground_has_a_lower_bound(file: Path) -> None:
 
 
 @pytest.mark.parametrize(
-    ("limit", "status"), [("< 5s", "inconclusive"), ("< 0.5s", "fail"), ("> 0.5s", "unsafe_as_expected")]
+    ("limit", "status"), [("< 20s", "inconclusive"), ("< 0.5s", "fail"), ("> 0.5s", "unsafe_as_expected")]
 )
-def test_split_brain_that_goes_on_at_the_end_is_a_lower_bound(limit: str, status: str) -> None:
-    """The old holder resumes 1 s before the end, and would go on for its renew deadline of 10 s."""
-    pause = {"at": "30s", "pause": "leader", "for": "29s"}
-    result = run_without_warm_up("kubernetes", "60s", pause, expect={"split_brain_time": limit})
+def test_split_brain_that_goes_on_at_the_end_is_a_lower_bound(file: Path, limit: str, status: str) -> None:
+    """The rivals lead for all but the first second of the last 7 s, and would stay for ever."""
+    result = leadersim.run(file, overrides={"expect": {"split_brain_time": limit}})
 
     assert result.verdict.status == status
-    assert result._summary.percentile("split_brain_time", "max") == (1, True)
+    assert 6 <= (result.metrics.at_least("split_brain_time") or 0) < 7
+
+
+def test_split_brain_that_begins_just_before_the_end_is_measured_in_full() -> None:
+    """The old holder resumes 1 s before the end, and goes on for its renew deadline of 10 s."""
+    result = run_without_warm_up("kubernetes", "60s", {"at": "30s", "pause": "leader", "for": "29s"})
+
+    assert result.metrics.observe("split_brain_time") == (10, False)

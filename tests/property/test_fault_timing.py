@@ -54,6 +54,32 @@ def test_a_second_fault_warns_until_it_has_a_range(protocol: str) -> None:
     assert_same_distribution(early, late)
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("first", [{"crash": "leader"}, {"partition": ["leader", "others"]}], ids=str)
+def test_a_crash_or_a_partition_does_not_align_rafts_seeds(first: dict[str, str]) -> None:
+    """Heartbeats are 2 s apart, so aligned seeds would show the shift of 1 s."""
+    fault = {"at": "1s", "for": "14s", **first}
+    times = []
+    for at_s, seeds in ((30, range(40)), (31, range(40, 80))):
+        result = sweep("raft", [fault, {"at": f"{at_s}s", "crash": "leader"}], seeds, duration="35s")
+        assert not find_warning(result)
+        crashes = result.leader_changes.query("onset >= 30")
+        times.append(crashes.onset - crashes.last_contact)
+
+    assert ks_2samp(*times, method="asymp").pvalue > 0.001
+
+
+@pytest.mark.parametrize(
+    "first",
+    [{"pause": "leader"}, {"stop": "leader"}, {"isolate": "leader", "mode": "hold"}],
+    ids=str,
+)
+def test_a_pause_or_a_handover_aligns_rafts_seeds(first: dict[str, str]) -> None:
+    faults = [{"at": "1s", "for": "3s", **first}, {"at": "12s", "crash": "leader"}]
+
+    assert "at: 12s..14s" in find_warning(sweep("raft", faults, range(2)))
+
+
 @pytest.mark.parametrize(
     ("protocol", "timing", "keys", "advice"),
     [
@@ -61,6 +87,7 @@ def test_a_second_fault_warns_until_it_has_a_range(protocol: str) -> None:
         ("lease", {"at": "12s..13s"}, {"warm_up": "5s"}, "at: 12s..14s"),
         ("lease", {"at": "12s"}, {"schema": 2, **JOBS}, "at: 12s..15s"),
         ("lease", {"at": "17s"}, {"schema": 2}, "`at: 17s..19s` with `duration: 20s`"),
+        ("lease", {"at": "17s"}, {"schema": 2, "expect": {"availability": ">= 9%"}}, "(try `at: 15s..17s`)"),
         ("lease", {"every": "8s"}, {}, "jitter: 2s"),
         ("lease", {"every": "8s", "jitter": "2s"}, {}, ""),
         ("lease", {"rate": "1/min"}, {"schema": 2}, ""),

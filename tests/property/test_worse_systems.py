@@ -78,3 +78,34 @@ def test_a_worse_system_does_not_pass(protocol: str, fault: str, workload: str) 
                 excused.add("longest_outage")
 
         assert failed & list_expectations(worse, "ok") <= excused, change
+
+
+LATE_FAULTS: dict[str, dict[str, object]] = {
+    "disk": {"disk": {"of": "servers", "stall": True}},
+    "latency": {"latency": "5s"},
+    "loss": {"loss": "95%"},
+    "clock": {"drift": "900%", "node": "servers"},
+}
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("workload", WORKLOADS)
+@pytest.mark.parametrize("fault", LATE_FAULTS)
+@pytest.mark.parametrize("protocol", PROTOCOLS)
+def test_a_permanent_fault_that_begins_late_does_not_pass(protocol: str, fault: str, workload: str) -> None:
+    """It is worse than the same fault for 7 s, and as bad as in a longer run."""
+    scenario = {
+        "duration": "20s",
+        "protocol": {"name": protocol, "nodes": 3, "timeout": "2s", **PROTOCOLS[protocol]},
+        "network": {"latency": "2ms"},
+        "faults": [{"at": "19.9s", **LATE_FAULTS[fault]}],
+        "expect": EXPECT | {"split_brain_time": 0},
+        **WORKLOADS[workload],
+    }
+    permanent = leadersim.run(scenario)
+    if any(check.outcome != "ok" for check in permanent.verdict.checks if check.kind != "expect"):
+        return  # it would not pass with any expectation
+
+    for change in ("faults.0.for=7s", "duration=30s"):
+        failed = list_expectations(leadersim.run(scenario, overrides=[change]), "failed")
+        assert failed & list_expectations(permanent, "ok") == set(), change

@@ -7,7 +7,7 @@ from typing import Any
 import pytest
 
 from analysis.measures.metrics import ANOMALIES, anomaly_metric
-from leadersim import explain, run, sweep
+from leadersim import explain, run
 from protocols import registry
 from sim.workloads import registry as workloads
 from tests.scenarios.workload_settings import QUICK, WORK
@@ -179,19 +179,6 @@ def test_a_schedule_is_off_by_the_drift_since_the_end_of_the_warm_up(
     result = run({**scenario, "clocks": {"drift": drift}})
 
     assert result.metrics[f"anomalies.{metric}.max"] == pytest.approx(0.1, abs=0.01)
-
-
-def test_an_outage_that_is_longer_than_the_duration_is_explained() -> None:
-    scenario = {"duration": "2s", "protocol": "raft"}
-    crash = {"at": "1s", "crash": "all"}
-
-    endless, short = (
-        " ".join(str(sweep({**scenario, "faults": [fault]}, seeds=2, jobs=1)).split())
-        for fault in (crash, {**crash, "restart_after": "100ms"})
-    )
-
-    assert "An outage is measured in full" in endless
-    assert "An outage is measured in full" not in short
 
 
 @pytest.mark.parametrize(

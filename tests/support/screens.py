@@ -75,8 +75,8 @@ def shows(text: str, duration_s: float) -> bool:
 
 
 def durations(text: str, censored: bool = False) -> list[float]:
-    """Return the durations in the text, in seconds: the measured ones, or those that follow ">"."""
-    found = re.findall(r"(> ?)?(?<![\w.])(\d+(?:\.\d+)?) ?(ms|s|min|h)\b", text)
+    """Return the durations in the text, in seconds: the measured ones, or else the lower bounds."""
+    found = re.findall(r"(> ?|lasted\s+at\s+least\s+)?(?<![\w.])(\d+(?:\.\d+)?) ?(ms|s|min|h)\b", text)
     return [float(value) * _UNITS_S[unit] for sign, value, unit in found if bool(sign) == censored]
 
 

@@ -149,6 +149,7 @@ def simulate(version: str, name: str, seed: int) -> list[LeaseHistory]:
     scenario = {
         "warm_up": "0s",
         "duration": f"{BEGINS_S + experiment.lasts_s + AFTERWARDS_S}s",
+        "stop_after_faults": f"{AFTERWARDS_S}s",  # the real trials were not watched for longer either
         "protocol": {"name": "pinned-clients", "preset": PRESETS[version], "nodes": len(MEMBERS) + 1},
         "network": {"latency": "200us"},
         "faults": [

@@ -62,7 +62,8 @@ def test_of_several_keys_the_user_must_name_the_lock() -> None:
         run(f"{__name__}:REGISTERING", "12s", DELETE)
     result = run(f"{__name__}:REGISTERING", "12s", DELETE | {"key": "lock"})
 
-    assert result.metrics["split_brain_time"] == pytest.approx(12 - 5, abs=1.05)
+    until_end_s = result.records[-1].at_ns / 1e9 - 5
+    assert result.metrics["split_brain_time"] == pytest.approx(until_end_s, abs=1.05)
 
 
 def test_the_older_key_of_a_standby_is_not_taken_for_the_lock() -> None:

@@ -31,6 +31,7 @@ from tests.support.handmade_runs import (
     END,
     RECOVERY,
     TO_ELECT,
+    crash,
     crash_fault,
     elected,
     fault,
@@ -153,9 +154,11 @@ def test_the_downtime_of_a_change_includes_a_stall_that_precedes_its_onset() -> 
     assert (found.from_ns, found.downtime_ns, found.failover) == (12, 41, Observed(33e-9))
 
 
-@pytest.mark.parametrize(("cut_at", "changes"), [(END, 1), (END + 1, 0)])
-def test_only_changes_that_begin_within_the_duration_count(cut_at: int, changes: int) -> None:
-    records = recorded(*elected(5, "a", 1), *isolate_fault(cut_at, "a"), *elected(120, "b", 2))[:-1]
+@pytest.mark.parametrize(("crash_at", "changes"), [(END + 5, 1), (END + 6, 0)])
+def test_only_changes_that_begin_by_the_end_of_the_watch_count(crash_at: int, changes: int) -> None:
+    """The last fault begins at 95, and is watched for 10. The leader then crashes without a fault."""
+    events = [*elected(5, "a", 1), *isolate_fault(95, "c"), *crash(crash_at, "a", 1), *elected(120, "b", 2)]
+    records = recorded(*events, watch_ns=10)[:-1]
 
     assert Metrics(run([*records, RunEnded(130, "duration")]))["leader_changes"] == changes
 

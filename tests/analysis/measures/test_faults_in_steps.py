@@ -42,7 +42,7 @@ def test_a_later_flap_is_not_blamed_on_a_fault_that_starts_at_the_same_instant()
 
     A leader that this cuts off had its last contact just before the full second.
     """
-    flap = Flap({"between": ["leader", "others"], "down": "170ms", "up": "830ms"}, at="1s", for_="60s")
+    flap = Flap({"between": ["leader", "others"], "down": "170ms", "up": "830ms"}, at="1s", for_="29s")
 
     later = [change for change in changes("raft", "30s", flap) if change.to_ns > 2_000_000_000]
     beside_decoy = [change for change in later if change.onset_ns % SECOND > 900 * MS]

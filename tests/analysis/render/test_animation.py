@@ -220,7 +220,7 @@ def test_a_window_is_bounded_by_its_messages() -> None:
 
     assert 7 * S - from_us == pytest.approx(2 * (to_us - 7 * S), abs=3)
     assert 200 < len(part["messages"]) < 400
-    assert window(result, 7 * S, 10**6) == (0, 16 * S)
+    assert window(result, 7 * S, 10**6) == (0, result.records[-1].at_ns // 1000)
     assert len(cut_short["messages"]) == 100
     assert cut_short["messages"][-1][3] <= cut_short["to"] < 8 * S
 

@@ -76,7 +76,7 @@ def test_an_unrecovered_outage_is_never_a_duration() -> None:
 
     assert "not-recovered" in serious_codes(summary)
     assert [label for label, lines in figures_of(summary).items() if "6.0 s" in str(lines)] == ["downtime"]
-    assert "6.0 s of downtime" in finding_of(summary, "not-recovered").text
+    assert finding_of(summary, "not-recovered").fields["duration"] == 6
     assert summary.mean("failover_time") is None
 
 

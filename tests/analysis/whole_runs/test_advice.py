@@ -79,7 +79,7 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
         "faults: [{at: 19s, crash: contenders, for: 15s}]",
         "expect: {anomalies.jobs_missed: <= 5}",
     ),
-    "unfinished outage": (1, "faults: [{at: 19s, crash: leader}]", "expect: {downtime: < 2s}"),
+    "unfinished outage": (1, "faults: [{at: 19s, crash: contenders}]", "expect: {downtime: < 100s}"),
 }
 
 

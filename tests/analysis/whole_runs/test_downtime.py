@@ -157,15 +157,19 @@ def test_an_outage_within_a_counted_leader_change_counts_although_it_begins_afte
     assert result.status == "fail"
 
 
-@pytest.mark.parametrize("metric", ["availability", "failed_writes"])
+@pytest.mark.parametrize(("metric", "exceeded"), [("availability", "failed"), ("failed_writes", "unknown")])
 @pytest.mark.parametrize(
-    ("ending", "outcome"), [({"for": "1500ms"}, "ok"), ({"for": "6s"}, "unknown"), ({}, "unknown")], ids=str
+    ("ending", "is_met"), [({"for": "1500ms"}, True), ({"for": "6s"}, False), ({}, False)], ids=str
 )
 def test_a_limit_on_a_share_allows_for_the_rest_of_the_last_outage(
-    metric: str, ending: dict[str, str], outcome: str
+    metric: str, exceeded: str, ending: dict[str, str], is_met: bool
 ) -> None:
-    """Only 1 s of the outage lies within the 20 s, and the limit allows 4 s."""
-    limit = ">= 80%" if metric == "availability" else "<= 20%"
+    """Only 1 s of the outage lies within the 20 s, and the limit allows 3.8 s.
+
+    The writes that would have failed later are only estimated, so they cannot fail the run.
+    """
+    outcome = "ok" if is_met else exceeded
+    limit = ">= 81%" if metric == "availability" else "<= 19%"
     crash = {"at": "19s", "crash": "all", **ending}
     workload = {"name": "database-primary", "rate": "10/s"}
 
@@ -174,9 +178,8 @@ def test_a_limit_on_a_share_allows_for_the_rest_of_the_last_outage(
     assert [check.outcome for check in result.verdict.checks if check.name == metric] == [outcome]
 
 
-def test_the_suggested_duration_decides_a_limit_on_an_outage_that_never_ends() -> None:
-    crash = {"at": "19s", "crash": "all"}
+def test_an_earlier_fault_decides_a_limit_on_an_outage_that_never_ends() -> None:
     expect = {"availability": ">= 50%", "not_recovered": 1}
-    (check,) = (each for each in run("raft", "20s", crash, expect=expect).verdict.checks if each.fix)
 
-    assert run("raft", f"{check.fix['duration']}s", crash, expect=expect).status == "fail"
+    assert run("raft", "20s", {"at": "19s", "crash": "all"}, expect=expect).status == "inconclusive"
+    assert run("raft", "20s", {"at": "9s", "crash": "all"}, expect=expect).status == "fail"

@@ -58,7 +58,7 @@ def test_a_shorter_duration_does_not_hide_the_share_of_the_split_brain() -> None
     scenario = build(PARTITION, HARMLESS_PAUSE, expect={"split_brain_share": "<= 5%"})
 
     assert leadersim.run(scenario).status == "fail"
-    assert leadersim.run(scenario | {"duration": "6s"}).status == "inconclusive"
+    assert leadersim.run(scenario | {"duration": "6s"}).status == "fail"
 
 
 @pytest.mark.slow

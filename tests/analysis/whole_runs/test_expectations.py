@@ -64,11 +64,11 @@ def test_slow_network_without_a_workload_cannot_meet_a_limit_on_downtime(limit: 
     ("limit", "status"),
     [
         ("downtime: < 0.5s", "fail"),
-        ("downtime: < 2s", "inconclusive"),
-        ("downtime.p50: < 2s", "inconclusive"),
+        ("downtime: < 2s", "fail"),
+        ("downtime.p50: < 2s", "fail"),
         ("downtime: < 5s", "pass"),
         ("downtime.p50: < 5s", "pass"),
-        ("availability: '> 85%'", "inconclusive"),
+        ("availability: '> 85%'", "fail"),
         ("availability: '> 50%'", "pass"),
     ],
 )

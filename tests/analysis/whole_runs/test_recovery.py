@@ -28,7 +28,6 @@ def test_cluster_whose_requests_keep_failing_has_not_recovered() -> None:
 
     assert verdict.status == "inconclusive"
     assert list_reasons(verdict) == ("not-recovered",)
-    assert verdict.findings[0].fields["duration"] == pytest.approx(5, abs=0.5)
 
 
 def test_client_behind_a_lasting_partition_is_only_named() -> None:

@@ -50,7 +50,8 @@ def test_a_successor_leads_before_the_holder_has_noticed(
     assert all(violation.broken_assumption for violation in list_records(result, Violated))
     if noticed_s is None:
         assert not stopped_s
-        assert result.metrics["split_brain_time"] == pytest.approx(15, abs=0.05)
+        watch_s = 10 + 20  # the session, and ten ticks
+        assert result.metrics.at_least("split_brain_time") == pytest.approx(watch_s, abs=0.05)
     else:
         assert 0 < stopped_s[0] < noticed_s + 0.05
 

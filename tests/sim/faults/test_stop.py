@@ -22,6 +22,7 @@ def hit(action: str, protocol: dict[str, Any]) -> tuple[list[str], Any]:
         timer_ms = 12_000
     if "naive" in protocol["name"]:  # all contenders lead at once, and may poll without a pause
         timer_ms = 1000
+        protocol = protocol | {"timeout": "2s"}  # the run watches the fault for two timeouts
     fault = {"when": {"event": "leader_elected"}, "delay": f"{timer_ms // 10}ms", action: "leader"}
     case = from_dict(
         {"warm_up": "0s", "duration": f"{3 * timer_ms}ms", "protocol": protocol, "faults": [fault]}

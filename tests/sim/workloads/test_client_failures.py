@@ -90,9 +90,17 @@ def test_a_request_is_slow_once_it_has_waited_for_a_tenth_of_the_timeout() -> No
     known = []
     for time_ms in (200, 201, 2011):
         at(bench.cluster, time_ms)
-        known.append(bench.failures.has_slow_request())
+        known.append(bench.failures.has_slow_request(sent_by_ns=100 * MS))
 
     assert known == [False, True, False]
+
+
+def test_a_slow_request_is_ignored_if_it_was_sent_too_late_to_count() -> None:
+    bench = Bench()
+    bench.request(100)
+    at(bench.cluster, 500)
+
+    assert not bench.failures.has_slow_request(sent_by_ns=99 * MS)
 
 
 def test_an_overdue_request_is_a_failure_although_a_later_one_has_succeeded() -> None:

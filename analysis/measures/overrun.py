@@ -1,0 +1,55 @@
+"""The downtime and the split brain after the scenario's `duration`, which count against an expectation too.
+
+The metric `availability` describes the `duration`. But over 60 s, `availability: ">= 70%"` allows 18 s of
+downtime, and an outage of 25 s must fail that wherever it begins:
+
+                                  45 s           60 s       70 s
+    |------------------------------+##############|##########+----
+    0                        leader crashes   `duration`
+
+    availability   1 - 15 s / 60 s = 75%
+    checked as     1 - 25 s / 60 s = 58%, counting 10 s after the end
+"""
+
+from __future__ import annotations
+
+from dataclasses import replace
+from typing import NamedTuple
+
+from analysis.measures.distribution import Observed
+from analysis.measures.facts import Facts
+from analysis.measures.timeline import overlap_ns
+from protocols.api import SECOND
+
+
+class Total(NamedTuple):
+    """The value with which an expectation is checked."""
+
+    observed: Observed
+    after_end_s: float = 0  # the time after the `duration` that it includes
+
+
+def add_overrun(facts: Facts, name: str, observed: Observed) -> Total:
+    """Return the value that a metric would have if what followed the `duration` had happened within it."""
+    if name in ("downtime", "availability"):
+        return _add_downtime(facts, name)
+    if name == "split_brain_share":
+        return _add_split_brain(facts)
+    return Total(observed)
+
+
+def _add_downtime(facts: Facts, name: str) -> Total:
+    # The sum is of nanoseconds, so that rounding cannot make a limit depend on where the `duration` falls.
+    after_end_ns = facts.downtime_after_end_ns
+    whole = replace(facts.availability, downtime_ns=facts.availability.downtime_ns + after_end_ns)
+    if name == "downtime":
+        return Total(Observed(whole.downtime_ns / SECOND, facts.ends_in_outage), after_end_ns / SECOND)
+    return Total(Observed(max(0, whole.fraction or 0)), after_end_ns / SECOND)
+
+
+def _add_split_brain(facts: Facts) -> Total:
+    period = facts.availability
+    incidents = [(incident.from_ns, incident.to_ns) for incident in facts.split_brain]
+    share = overlap_ns(incidents, period.from_ns, facts.duration_ns) / period.period_ns
+    after_end_ns = overlap_ns(incidents, period.to_ns, facts.duration_ns)
+    return Total(Observed(min(1, share), facts.ends_in_split_brain), after_end_ns / SECOND)

@@ -1,0 +1,80 @@
+"""A fault with a single `at` draws its targets from the nodes on which it can act."""
+
+from __future__ import annotations
+
+import pytest
+
+import leadersim
+from sim.trace.records import FaultStarted
+from tests.support.runs import Entry, make_scenario, run
+
+RAFT = {"name": "raft", "nodes": 3}
+SEEDS = range(10)
+
+
+def list_targets(first: Entry, second: Entry, protocol: object = RAFT) -> list[list[tuple[str, ...]]]:
+    """Return for each seed the targets of two faults, of which the first is in effect during the second."""
+    faults = {"at": "100ms", "for": "300ms", **first}, {"at": "200ms", **second}
+    targets = []
+    for seed in SEEDS:
+        records = run(protocol, "500ms", *faults, seed=seed, stop_after_faults="1ms").records
+        targets.append([record.targets for record in records if type(record) is FaultStarted])
+    return targets
+
+
+@pytest.mark.parametrize("second", ["crash", "stop", "power_off", "pause"])
+@pytest.mark.parametrize("first", ["crash", "pause"])
+def test_a_second_fault_on_a_follower_hits_the_other_follower(first: str, second: str) -> None:
+    for earlier, later in list_targets({first: "a follower"}, {second: "a follower", "for": "100ms"}):
+        assert earlier != later
+
+
+def test_a_crash_takes_a_paused_node_if_none_is_running() -> None:
+    faults: list[Entry] = [{"at": "1s", "crash": ["n1", "n2"]}, {"at": "1s", "pause": "n3", "for": "1s"}]
+    for seed in SEEDS:
+        result = run(RAFT, "2s", *faults, {"at": "1500ms", "crash": "random"}, seed=seed)
+
+        assert result.metrics.facts.of(FaultStarted)[-1].targets == ("n3",)
+
+
+def test_a_crash_of_a_minority_takes_running_nodes() -> None:
+    for earlier, later in list_targets({"crash": "minority"}, {"crash": "minority"}, RAFT | {"nodes": 5}):
+        assert len({*earlier, *later}) == 4
+
+
+def test_a_restart_takes_the_node_that_is_down() -> None:
+    for crashed, restarted in list_targets({"crash": "a follower"}, {"restart": "a follower"}):
+        assert crashed == restarted
+
+
+@pytest.mark.parametrize(
+    "second",
+    [{"isolate": "a follower"}, {"crash": "a follower", "every": "1s"}],
+)
+def test_other_faults_may_draw_a_node_that_is_down(second: Entry) -> None:
+    """Otherwise a dead node would never be on the majority side, and would raise the risk of the others."""
+    assert any(earlier == later for earlier, later in list_targets({"crash": "a follower"}, second))
+
+
+def crash_twice(first: str, second: str) -> leadersim.Sweep:
+    faults = {"at": "100ms", "crash": first, "for": "1s"}, {"at": "200ms", "crash": second, "for": "100ms"}
+    return leadersim.sweep(make_scenario(RAFT, "2s", *faults), seeds=SEEDS, jobs=1)
+
+
+def test_a_seed_in_which_a_crash_finds_its_node_down_is_void() -> None:
+    sweep = crash_twice("leader", "n2")
+
+    assert set(sweep.runs.verdict) == {"pass", "inconclusive"}
+    assert sweep.status == "pass"
+
+
+def test_a_crash_that_finds_its_node_down_in_every_seed_has_tested_nothing() -> None:
+    assert crash_twice("followers", "a follower").checks.reason[0] == "fault-without-effect"
+
+
+def test_a_crash_acts_on_a_process_that_is_about_to_be_restarted() -> None:
+    """Kubernetes' leader exits when it loses its lease. The crash keeps its supervisor from restarting it."""
+    isolation = {"at": "1s", "isolate": "leader", "for": "20s"}
+    crash = {"when": {"event": "crashed"}, "crash": "that node"}
+
+    assert run("kubernetes", "30s", isolation, crash, warm_up="auto").status == "pass"
