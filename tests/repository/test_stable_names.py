@@ -14,6 +14,7 @@ import pytest
 
 import leadersim
 from analysis.measures.metrics import list_headlines
+from analysis.render.catalogue import catalogue
 from leadersim._cli import COMMANDS, cli
 from leadersim._cli.output.console import Exit
 from leadersim._run.loading import json_schema
@@ -42,6 +43,7 @@ VARIABLES = {
 def test_stable_names_have_not_changed(golden: Golden, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("protocols.registry._registered", {})  # earlier tests may have registered mutants
     names = {*list_scenario_keys(), *list_commands(), *list_metrics()}
+    names.update(f"finding {code}" for code in catalogue() if code not in promise.ADD_ON_FINDINGS)
     names.update(f"python {name}" for name in list_python_names())
 
     golden.check(Path(__file__).with_name("stable_names.txt"), "".join(f"{name}\n" for name in sorted(names)))
@@ -55,6 +57,7 @@ def test_every_name_in_the_promise_exists() -> None:
         promised.update(prefix + name for name in names.split() if name != "__init__")
 
     assert promised - existing == set()
+    assert set(promise.ADD_ON_FINDINGS) <= catalogue().keys()
 
 
 def test_guides_examples_and_notebooks_use_no_unlisted_name() -> None:

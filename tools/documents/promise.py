@@ -1,8 +1,9 @@
 """Decides which names are stable, by the rule in docs/reference/stability.md.
 
-Scenario keys, commands and main metrics are stable unless they are internal settings or belong to an add-on.
-Python names are stable only if this module lists them. The Python reference shows the stable and the
-provisional names, and tests/repository/stable_names.txt records the stable ones with their arguments.
+Scenario keys, commands, main metrics and finding codes are stable unless they are internal settings or belong
+to an add-on. Python names are stable only if this module lists them. The Python reference shows the stable
+and the provisional names, and tests/repository/stable_names.txt records the stable ones with their
+arguments.
 
 List a name when a guide, an example or a notebook needs it. It can then be removed only in a major version.
 """
@@ -87,6 +88,20 @@ ADD_ON_NAMES = (
     "check", "Check", "library", "service", "servers", "leading", "node", "report_exception", "synchronous",
     "config.Patroni", "errors.NotSimulated", "errors.AdapterError", "errors.AdapterCrashed",
 )  # fmt: skip
+ADD_ON_FINDINGS = (
+    "absent-voters", "cluster-paused", "duplicate-identity", "election-off", "even-voters",
+    "figure-not-applicable", "identity-unclear", "lag-limit-too-small", "leaves-below-min-quorum",
+    "leaves-on-terminate", "member-tagged", "members-differ", "no-candidate", "no-pre-vote",
+    "no-spare-voter", "no-stable-leader", "no-standby", "not-simulated", "not-supported",
+    "option-overridden", "quorum-of-all", "quorum-unreachable", "release-of-successor",
+    "repeated-member-name", "requirement-beyond-model", "requirement-needs-failover",
+    "requirement-not-checked", "requirement-not-guaranteed", "requirement-undecided", "requirement-unmet",
+    "setting-not-simulated", "setting-without-effect", "shared-identity", "single-server",
+    "single-server-with-failsafe", "stale-leader-with-standby", "timers-adjusted", "too-few-voters",
+    "two-voters", "unit-ignored", "unreadable-file", "unsafe-timers", "unsafe-timers-in-code",
+    "value-unresolved", "wal-archiving", "would-not-start",
+)  # fmt: skip
+"""The codes of the findings that only add-ons report."""
 VARIANT_CLASSES = ("variants.RaftServer", "variants.LeaseContender", "variants.ZooKeeperRecipe")
 """The names of these classes are stable, but their methods and attributes are provisional."""
 

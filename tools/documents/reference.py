@@ -19,7 +19,7 @@ from leadersim._run.loading import json_schema
 from protocols import registry
 from sim.faults import FAULTS
 from tests.support.paths import GENERATED, ROOT
-from tools.documents import python_api
+from tools.documents import promise, python_api
 from tools.documents.markdown import escape, fence, format_cell, make_anchor, name_part, start_table
 
 FOLDER = ROOT / "docs" / "reference"
@@ -218,12 +218,15 @@ def describe_metrics() -> Iterator[str]:
 def describe_findings() -> Iterator[str]:
     """Yield the paragraph on each code of findings, by severity."""
     yield "# Findings\n"
-    yield "Each finding of a result has a code. Codes are stable, and appear in `--json` output. The"
-    yield "wording of a finding may change. `leadersim show CODE` prints the same paragraphs as this page."
+    yield "Each finding of a result has a code, which appears in `--json` output. Codes are"
+    yield "[stable](stability.md), unless they are marked as provisional. The wording of a finding may"
+    yield "change. `leadersim show CODE` prints the same paragraphs as this page."
     for severity, group in groupby(TOPICS["findings"].items(), itemgetter("severity")):
         yield f"\n## Severity: {severity}"
         for each in group:
             yield f"\n### {each['name']}\n\n{escape(each['doc'])}"
+            if each["name"] in promise.ADD_ON_FINDINGS:
+                yield "\nThis code is [provisional](stability.md#provisional)."
 
 
 def describe_symptoms() -> Iterator[str]:

@@ -111,8 +111,12 @@ def slots(template: str) -> dict[str, str]:
 
 
 @pytest.mark.slow
-def test_every_entry_is_used() -> None:
-    assert catalogue().keys() - spelled_out() == set()
+def test_every_entry_is_used_or_stable() -> None:
+    """A stable code stays even if nothing reports it any more, since saved results may have it."""
+    listed = (ROOT / "tests" / "repository" / "stable_names.txt").read_text("utf-8")
+    stable = set(re.findall("^finding (.+)", listed, re.MULTILINE))
+
+    assert catalogue().keys() - spelled_out() - stable == set()
 
 
 @pytest.mark.slow
