@@ -24,11 +24,13 @@ collect_ignore = ["data"]  # inputs of tests, whose scenarios the plugin would r
 SLOW_PATHS = [
     ROOT / "tests" / name
     for name in (
-        "addons/hosted", "analysis/whole_runs", "e2e", "golden/test_documents.py", "mutants", "property",
-        "repository", "scenarios", "tools", "validation",
+        "addons/hosted", "analysis/whole_runs", "e2e", "golden/test_documents.py", "repository", "tools",
+        "validation",
     )
 ]  # fmt: skip
 """These need the development tools, or test what lies beyond the simulator. All their tests count as slow."""
+# Of the generated scenarios, only a few cases of the independent oracle are among the fast tests.
+SLOW_PATHS += [path for path in ROOT.glob("tests/property/test_*.py") if path.name != "test_black_box.py"]
 FAST = "not slow and not soak and not browser"
 
 # Hundreds of programs are started: each would compile all modules anew.
@@ -91,8 +93,9 @@ def pytest_collection_finish() -> None:
 
 @pytest.hookimpl(hookwrapper=True, tryfirst=True)
 def pytest_runtest_makereport() -> Iterator[None]:
-    """Keep leadersim's warnings and notes out of the summary, since these tests provoke them on purpose."""
+    """Keep leadersim's remarks out of the summary, since these tests provoke them on purpose."""
     if test := current_test.get():
+        test.evidence.clear()
         test.warnings.clear()
         test.excuses.clear()
     yield

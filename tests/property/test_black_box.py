@@ -5,7 +5,7 @@ The figures are equal where the oracle can know them. Elsewhere it gives a bound
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from random import Random
 
 import pytest
@@ -26,8 +26,6 @@ from tests.property.generated_scenarios import (
     mixed,
 )
 from tests.support.black_box import BlackBox, Period
-
-pytestmark = pytest.mark.slow
 
 ROUNDING_S = 1e-6
 """The tables have floats. No other difference is tolerated."""
@@ -288,11 +286,19 @@ def expect_known_difference(request: pytest.FixtureRequest) -> None:
 # Tests -------------------------------------------------------------------------------------------
 
 
-@pytest.mark.parametrize(
-    "number",
-    [pytest.param(n, marks=() if n < ONE_DEAL else pytest.mark.soak) for n in range(2 * len(PROTOCOLS))],
-)
-@pytest.mark.parametrize("generate", [mixed, halted, hindered])
+def list_cases() -> Iterator[object]:
+    """Yield each generator with each number. Ten are fast tests, and the later deals are in the soak."""
+    for generate, fast_count in ((mixed, 4), (halted, 3), (hindered, 3)):
+        for number in range(2 * len(PROTOCOLS)):
+            marks = []
+            if number >= fast_count:
+                marks.append(pytest.mark.slow)
+            if number >= ONE_DEAL:
+                marks.append(pytest.mark.soak)
+            yield pytest.param(generate, number, marks=marks)
+
+
+@pytest.mark.parametrize(("generate", "number"), list(list_cases()))
 def test_results_agree_with_the_oracle(generate: Callable[[int], Written], number: int) -> None:
     """All checks share one run, because the runs take most of the time. The soak has further deals."""
     written = generate(number)
@@ -302,6 +308,7 @@ def test_results_agree_with_the_oracle(generate: Callable[[int], Written], numbe
         check(written, result, box)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("number", range(len(PROTOCOLS)))
 def test_clock_step_of_a_millisecond_changes_no_figure(number: int) -> None:
     """A fault that does nothing to a run does nothing to its results, and so to no change's onset."""
@@ -329,6 +336,7 @@ def failover_by_time_from_fault(number: int, silence: Entry) -> float | None:
     return float(first["failover_time"] / (first["onset"] + first["failover_time"] - fault_s))
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("silence", SILENCES, ids=["loss", "latency"])
 def test_silent_network_gives_about_the_time_from_the_fault(silence: Entry) -> None:
     """In nine cases of ten, the first failover time is within a factor of 1.5 of the time from the fault."""

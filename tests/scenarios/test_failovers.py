@@ -78,6 +78,7 @@ FAILOVERS = [
 ]
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("name", "count", "median", "worst"), FAILOVERS, ids=[row[0] for row in FAILOVERS])
 def test_a_fault_costs_what_the_protocol_waits_for(
     name: str, count: int, median: tuple[float, float], worst: float
@@ -138,6 +139,7 @@ def test_there_is_no_split_brain_without_a_pause(name: str) -> None:
     assert {result.metrics["split_brain_time"] for result in results(name)} == {0}
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize(("shortest", "longest"), [(0.150, 0.151), (0.025, 0.050), (0.012, 0.024)])
 def test_the_scenario_of_figure_16_passes_with_the_papers_timeouts(shortest: float, longest: float) -> None:
     settings = {

@@ -11,9 +11,18 @@ from validation.corpus.alarms import PROTOCOLS
 DATABASES = ("patroni", "redis-sentinel")
 """Their test cases are slow and have few elections, so only `make -C validation alarms` fuzzes them."""
 
+CORE = ("raft", "lease", "zookeeper")
+"""Their searches are among the fast tests."""
 
-@pytest.mark.slow
-@pytest.mark.parametrize("protocol", [name for name in PROTOCOLS if name not in DATABASES])
+
+@pytest.mark.parametrize(
+    "protocol",
+    [
+        pytest.param(name, marks=() if name in CORE else pytest.mark.slow)
+        for name in PROTOCOLS
+        if name not in DATABASES
+    ],
+)
 def test_a_short_search_finds_no_counterexample(protocol: str) -> None:
     """A few test cases, in which leaders change, violate no guarantee."""
     found = leadersim.fuzz(protocol, cases=8)

@@ -47,6 +47,7 @@ def overlap_s(of: str, rate: float) -> float:
     return counted / (1 + holder) - (TTL_S / (1 + server) + 0.001)
 
 
+@pytest.mark.slow
 @pytest.mark.parametrize("rate", RATES)
 @pytest.mark.parametrize("of", ["leader", "s1", "followers"])
 def test_overlap_is_the_difference_of_the_clocks(of: str, rate: float) -> None:
