@@ -45,6 +45,7 @@ from analysis.measures.uncertainty import (
     has_leader_survived,
     let_occur,
     question_survival,
+    state_recovery,
 )
 from analysis.measures.unreplaced_leaders import measure_unreplaced_s
 from protocols.api import SECOND
@@ -160,11 +161,12 @@ def check_run(
         check = check_condition(metrics, expectation)
         # A problem that the user expects no longer fails the run, but the verdict still calls it unsafe.
         is_unsafe = any(default.is_unsafe and _replaces(expectation, default) for default in built_in)
-        is_void = _can_another_seed_decide(check, expectation, metrics)
-        checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=is_void))
+        one_seed_suffices = _can_another_seed_decide(check, expectation, metrics)
+        checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=one_seed_suffices))
 
-    if any(expectation.limits_share for expectation in stated):
-        return [_keep_duration(check) for check in checks]
+    limits_share = any(expectation.limits_share for expectation in stated)
+    if limits_share or metrics.facts.start.has_recurring_faults:
+        return [_keep_duration(check, metrics.facts) for check in checks]
     return checks
 
 
@@ -178,11 +180,16 @@ def _can_another_seed_decide(check: CheckResult, expectation: Expectation, metri
     return limits_handover and check.reason == NOTHING_TO_TIME and not metrics["not_recovered"]
 
 
-def _keep_duration(check: CheckResult) -> CheckResult:
+def _keep_duration(check: CheckResult, facts: Facts) -> CheckResult:
     """Return a check without the advice to lengthen the run, which would change the user's question.
 
-    `availability: ">= 70%"` allows 18 s of downtime in a run of 60 s, but 30 s in a run of 100 s.
+    `availability: ">= 70%"` allows 18 s of downtime in a run of 60 s, but 30 s in a run of 100 s. And a fault
+    with `every: 40s` would strike twice instead of once.
     """
+    if "duration" not in check.fix:
+        return check
+    if check.name == "not_recovered":
+        return check._replace(fix=state_recovery(facts))
     fix = {path: value for path, value in check.fix.items() if path != "duration"}
     return check._replace(fix=fix)
 

@@ -20,7 +20,7 @@ from analysis.measures.outages import find_ongoing_outage_ns
 from analysis.render import Severity
 from analysis.render.finding import CODE_OF_ANOMALY, EXCUSED, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
-from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
+from sim.trace.expectation import SHARES, VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (
     LOST_COMMIT,
     AnomalyDetected,
@@ -79,6 +79,9 @@ def explain_check(check: CheckResult, findings: Sequence[Finding], total: int = 
         fields = {"name": check.name, "expected": check.limit, "measured": format_observation(check)}
         if check.never_recovered:
             fields["measured"] = "lower, because the outage never ended"
+        if check.reason == "downtime-unfinished":
+            is_share = split_percentile(check.name, METRICS)[0] in SHARES
+            fields["advice"] = " Inject the fault earlier." if is_share else ""
         if check.reason == "expectation-undecided":
             fields["reason"] = _explain_undecided(check)
     if total > 1 and check.seed is not None:

@@ -741,7 +741,7 @@ class Expect(dict[str, Any]):
             accepted_writes: writes that stores accepted from leaders during the scenario's `duration` (count); an integer such as 0 or >= 1
             anomalies: anomalies of all kinds that the workload observed, including lost writes (count); an integer such as 0 or >= 1
             operations: client commands that ended (count); an integer such as 0 or >= 1
-            messages: messages sent, not counting "connection refused" replies from machines whose process is down (count); an integer such as 0 or >= 1
+            messages: messages sent during the scenario's `duration`, not counting "connection refused" replies (count); an integer such as 0 or >= 1
             bytes: estimated bytes sent; at trace level digest, they are counted only if the scenario needs them (bytes); a size such as < 1MB
             violations: violations of safety properties while the protocol's assumptions held (count); an integer such as 0 or >= 1
         """

@@ -581,7 +581,7 @@ for _name, _percent, _doc in (
 
 @metric("messages", unit="count", is_main=False)
 def messages(facts: Facts) -> Value:
-    """Messages sent, not counting "connection refused" replies from machines whose process is down."""
+    """Messages sent during the scenario's `duration`, not counting "connection refused" replies."""
     return facts.run.costs.messages
 
 

@@ -27,7 +27,7 @@ _NEARLY_ALL = 0.9
 
 @dataclass(frozen=True, slots=True)
 class Outage:
-    """One outage. `analysis.measures.columns` describes the attributes."""
+    """One outage. `analysis.measures.columns` describes the attributes without a comment."""
 
     from_ns: int
     to_ns: int

@@ -22,34 +22,34 @@ from analysis.measures.timeline import overlap_ns
 from protocols.api import SECOND
 
 
-class Total(NamedTuple):
+class CheckedValue(NamedTuple):
     """The value with which an expectation is checked."""
 
     observed: Observed
     after_end_s: float = 0  # the time after the `duration` that it includes
 
 
-def add_overrun(facts: Facts, name: str, observed: Observed) -> Total:
+def add_overrun(facts: Facts, name: str, observed: Observed) -> CheckedValue:
     """Return the value that a metric would have if what followed the `duration` had happened within it."""
     if name in ("downtime", "availability"):
         return _add_downtime(facts, name)
     if name == "split_brain_share":
         return _add_split_brain(facts)
-    return Total(observed)
+    return CheckedValue(observed)
 
 
-def _add_downtime(facts: Facts, name: str) -> Total:
+def _add_downtime(facts: Facts, name: str) -> CheckedValue:
     # The sum is of nanoseconds, so that rounding cannot make a limit depend on where the `duration` falls.
     after_end_ns = facts.downtime_after_end_ns
     whole = replace(facts.availability, downtime_ns=facts.availability.downtime_ns + after_end_ns)
     if name == "downtime":
-        return Total(Observed(whole.downtime_ns / SECOND, facts.ends_in_outage), after_end_ns / SECOND)
-    return Total(Observed(max(0, whole.fraction or 0)), after_end_ns / SECOND)
+        return CheckedValue(Observed(whole.downtime_ns / SECOND, facts.ends_in_outage), after_end_ns / SECOND)
+    return CheckedValue(Observed(max(0, whole.fraction or 0)), after_end_ns / SECOND)
 
 
-def _add_split_brain(facts: Facts) -> Total:
+def _add_split_brain(facts: Facts) -> CheckedValue:
     period = facts.availability
     incidents = [(incident.from_ns, incident.to_ns) for incident in facts.split_brain]
     share = overlap_ns(incidents, period.from_ns, facts.duration_ns) / period.period_ns
     after_end_ns = overlap_ns(incidents, period.to_ns, facts.duration_ns)
-    return Total(Observed(min(1, share), facts.ends_in_split_brain), after_end_ns / SECOND)
+    return CheckedValue(Observed(min(1, share), facts.ends_in_split_brain), after_end_ns / SECOND)

@@ -180,7 +180,7 @@ def _find_untested_drift(facts: Facts, name: str, value: float) -> Iterator[Unce
     # What the leader's clock would have gained, had it been fast by the bound of the drift instead of slow.
     # This is an upper bound: the warm-up counts only with NTP, of which the records know nothing.
     start = facts.start
-    gain_s = start.drift_bound_ppb * 1e-9 * (start.warm_up_ns + start.duration_ns) / SECOND
+    gain_s = start.drift_bound_ppb * 1e-9 * (start.warm_up_ns + facts.duration_ns) / SECOND
     fix = {"clocks.drift": f"{{contenders: {start.drift_bound_ppb / 1000:g}ppm}}"}
     if gain_s > _NEGLIGIBLE_GAIN_S:
         yield Uncertainty("needs-fast-leader", inf if is_count else value + gain_s, fix)
@@ -234,14 +234,19 @@ def question_survival(facts: Facts) -> Uncertainty | None:
 # What would decide a check --------------------------------------------------------------------------
 
 
-def decide_recovery(facts: Facts) -> Fix:
-    """Return what decides a run that ended in an outage. To end a fault sooner would change the question.
+def state_recovery(facts: Facts) -> Fix:
+    """Return the expectation that says whether a run may end in its outage.
 
     If no election is possible, no protocol could recover, so the scenario should expect the outage. Otherwise
     the protocol should have recovered, and the scenario should require that.
     """
     is_impossible = facts.timeline.ends_in(facts.timeline.blocked) and not facts.was_stopped
-    expectation: Fix = {EXPECT_NOT_RECOVERED: "1" if is_impossible else "0"}
+    return {EXPECT_NOT_RECOVERED: "1" if is_impossible else "0"}
+
+
+def decide_recovery(facts: Facts) -> Fix:
+    """Return what decides a run that ended in an outage. To end a fault sooner would change the question."""
+    expectation = state_recovery(facts)
     if facts.was_stopped or not facts.end.last_repair_ns:
         return expectation
     longer: Fix = {"duration": ceil(facts.end.last_repair_ns / SECOND)}

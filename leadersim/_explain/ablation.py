@@ -235,7 +235,10 @@ class _Reruns:
         variants = 3 + len(faults)  # the unchanged scenario, two fault classes, and one for each fault
         start_s = work_s()
         # A bug, or one particular outage, may depend on the exact timing, so its faults are not shifted.
-        self.shift_ns = 0 if signature.is_bug or signature.period_ns else room_to_shift(case)
+        # Later faults need a longer `duration`, in which a limit on a share would be easier to meet.
+        limits_share = signature.condition is not None and signature.condition.limits_share
+        keeps_times = signature.is_bug or signature.period_ns or limits_share
+        self.shift_ns = 0 if keeps_times else room_to_shift(case)
         self.failing: list[int] = []
         self.seeds: list[int] = []
         candidates = [*dict.fromkeys((case["seed"], *range(1, SEEDS_MAX)))]

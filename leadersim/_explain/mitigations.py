@@ -220,12 +220,17 @@ def measure_costs(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
         return mitigation
     remaining = tuple(finding.title for finding in after.findings if finding.verdict == "fail")
     cost = mitigation.cost
-    before_s = before.metrics["downtime"] or 0
-    after_s = after.metrics["downtime"] or 0
+    before_s = _measure_whole_downtime_s(before)
+    after_s = _measure_whole_downtime_s(after)
     if after_s > NOTABLE * before_s + 1:
         others = "other costs are not known" if cost == _UNKNOWN else cost
         cost = f"the downtime of this run is {_contrast(after_s, before_s)}; {others}"
     return replace(mitigation, cost=cost, remaining=remaining, outage_s=after.metrics["longest_outage"] or 0)
+
+
+def _measure_whole_downtime_s(result: Result) -> float:
+    """Return the downtime, including any that a longer timeout has pushed beyond the `duration`."""
+    return (result.metrics["downtime"] or 0) + result.metrics.facts.downtime_after_end_ns / SECOND
 
 
 def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: Scenario) -> Mitigation:

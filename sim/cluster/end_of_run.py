@@ -7,6 +7,7 @@ from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 from protocols.common.tcp import MAXIMUM_RTO
+from sim.engine.clock import BILLION
 from sim.engine.kernel import LONG_AGO_NS
 from sim.trace.cluster_state import ClusterState
 from sim.trace.records import (
@@ -57,11 +58,11 @@ class RunEnd:
         self._is_stalled = is_stalled  # whether that leader has a write pending beyond the client timeout
         self._state = ClusterState(get_start(world.trace.events))
         self._seen = 0
-        self._was_released = False  # whether a lock was held and released again during the extension
+        self._released_ns = LONG_AGO_NS  # when a healthy holder released its lock, if nobody has led since
         self._elected_ns = LONG_AGO_NS  # when a leader was last elected, or became ready to serve
         self._awaited_ns: list[int] = []  # the ends of the faults that the run waits for
 
-    def extend(self, _: object) -> None:
+    def extend(self) -> None:
         """At the scenario's duration, decide which faults to wait for."""
         world = self._world
         watched_ns = find_end_of_watch_ns(world.trace.events)
@@ -80,7 +81,8 @@ class RunEnd:
         state = self._current_state()
         stalled = [node for node in state.leader_terms if self._is_stalled(node)]
         leaders = state.effective_leaders(stalled)
-        is_healthy = self._was_released
+        # A lock with short holds may be free at every check. A release after the watch shows that it works.
+        is_healthy = self._released_ns > watched_ns
         latest_ns = watched_ns + self._extension_ns
         if leaders:
             # A client that is cut off stays so, and waiting for it would show nothing new.
@@ -118,8 +120,9 @@ class RunEnd:
         changed_ns = find_last_fault_change_ns(world.trace.events)
         if len(leaders) < 2 or changed_ns is None:
             return False
-        slowest_gain_ns = min(world.nodes[leader].clock.gain_ns() for leader in leaders)
-        return world.now + slowest_gain_ns < changed_ns + self._state.start.watch_ns
+        slowest_ppb = min(world.nodes[leader].clock.rate_ppb for leader in leaders)
+        on_slowest_clock_ns = (world.now - changed_ns) * (BILLION + slowest_ppb) // BILLION
+        return on_slowest_clock_ns < self._state.start.watch_ns
 
     def _is_served(self, client: str, watched_ns: int) -> bool:
         """Return whether a client's last outage is over, and no outage that would count is beginning."""
@@ -141,7 +144,7 @@ class RunEnd:
         events = self._world.trace.events
         for record in events[self._seen :]:
             if isinstance(record, (BecameLeader, LostLeadership)):
-                self._was_released = self._is_late_release(record, self._state)
+                self._released_ns = record.at_ns if self._is_healthy_release(record) else LONG_AGO_NS
             if isinstance(record, (BecameLeader, ReadyToServe)):
                 self._elected_ns = record.at_ns
             if self._state.apply(record):
@@ -149,12 +152,11 @@ class RunEnd:
         self._seen = len(events)
         return self._state
 
-    def _is_late_release(self, record: Record, state: ClusterState) -> bool:
-        """Return whether an effective, unimpaired holder releases its lock during the extension."""
+    def _is_healthy_release(self, record: Record) -> bool:
+        """Return whether an effective, unimpaired holder releases its lock."""
         if type(record) is not LostLeadership or not record.released:
             return False
-        is_late = record.at_ns > self._world.scenario.duration_ns
-        return is_late and record.node in state.effective_leaders() and not state.is_impaired(record.node)
+        return record.node in self._state.effective_leaders() and not self._state.is_impaired(record.node)
 
 
 def longest_timer(parameters: Any) -> int:

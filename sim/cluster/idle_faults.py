@@ -47,8 +47,8 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
         return ""
     if all(hit.changed_nothing for hit in hits):
         return (
-            "The selected nodes were already down or paused. Select other nodes, or let the earlier fault "
-            "end first."
+            "The selected nodes were already down or paused when it began. Select other nodes or, if you "
+            "meant to keep these out for longer, lengthen the earlier fault instead."
         )
     return _explain_idle_hits(world, fault, hits)
 

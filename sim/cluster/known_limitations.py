@@ -18,7 +18,7 @@ from protocols.api import MS, TransferLeadership
 from sim import accuracy
 from sim.accuracy import Election, LimitationCondition, Target, Trait
 from sim.cluster.cluster import Cluster
-from sim.cluster.fault_notes import find_notes
+from sim.cluster.fault_notes import find_notes, find_unseen_ends
 from sim.cluster.idle_faults import find_idle_faults
 from sim.cluster.topology import Topology
 from sim.engine.network.spec import LinkSpec
@@ -100,6 +100,8 @@ def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
     has_stale_writes = any(type(record) is WriteReachedStore and record.is_stale for record in judged)
     start = get_start(records)
     notes: list[str] = []
+    if end.reason in ("duration", "no leader"):  # otherwise the user has chosen the end
+        notes += find_unseen_ends(scenario, records)
     for disturbance in run.disturbances:
         if disturbance.fault is not None:
             notes += find_notes(

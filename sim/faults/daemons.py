@@ -11,7 +11,7 @@ from pydantic import Field
 
 from protocols import api
 from sim.errors import UserError
-from sim.faults.base import ActiveFault, AffectedPart, Fault
+from sim.faults.base import ActiveFault, AffectedPart, Fault, Held
 from sim.faults.wording import describe_selector
 from sim.syntax.selectors import Nodes
 from sim.trace.wording import name_nodes, were
@@ -87,3 +87,13 @@ def control_daemon(node: Node, daemon: str, action: api.DaemonAction) -> None:
     """Apply `action` to one program of a node, unless the whole node is down."""
     if node.process is not None:
         cast(api.RunsDaemons, node.process).control(daemon, action)
+
+
+def is_daemon_down(held: Held, node: Node, daemon: str | None) -> bool:
+    """Return whether a fault keeps this program of a node down. None names no program, so it never is."""
+    return bool(held.get(("start", node.name, daemon)))
+
+
+def is_daemon_paused(held: Held, node: Node, daemon: str | None) -> bool:
+    """Return whether a fault keeps this program of a node paused."""
+    return bool(held.get(("resume", node.name, daemon)))

@@ -15,8 +15,8 @@ from pydantic import Field
 
 from protocols import api
 from sim.errors import UserError
-from sim.faults.base import ActiveFault, Fault, RequiredDuration
-from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon
+from sim.faults.base import ActiveFault, Fault, Held, RequiredDuration
+from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon, is_daemon_down, is_daemon_paused
 from sim.rng.distributions import Constant, get_for_node
 from sim.syntax.base import Factor, PositiveDuration
 from sim.syntax.distributions import FaultDuration
@@ -52,8 +52,8 @@ class Crash(ProcessFault):
             return f"{name_nodes(on.targets)} crashed"
         return f"{self._daemon(on).name} crashed on {name_nodes(on.targets)}"
 
-    def _fitness_of(self, node: Node) -> Fitness:
-        return _rate(node, can_act=node.up or node.is_restart_due)
+    def _fitness_of(self, node: Node, held: Held) -> Fitness:
+        return _rate_for_kill(node, held, self.process)
 
     def begin(self, on: ActiveFault) -> None:
         """Kill the targets. Each restarts when the last fault that keeps it down ends."""
@@ -82,7 +82,7 @@ class PowerOff(Fault):
         """Return a clause such as "n1 and n2 lost power"."""
         return f"{name_nodes(on.targets)} lost power"
 
-    def _fitness_of(self, node: Node) -> Fitness:
+    def _fitness_of(self, node: Node, held: Held) -> Fitness:
         return _rate(node, can_act=node.host_up)
 
     def begin(self, on: ActiveFault) -> None:
@@ -147,6 +147,15 @@ def _rate(node: Node, can_act: bool) -> Fitness:
     return Fitness.FULL if is_running else Fitness.PARTIAL
 
 
+def _rate_for_kill(node: Node, held: Held, daemon: str | None) -> Fitness:
+    """Return the fitness of a node for a crash or a stop of its process, or of one of its programs."""
+    if is_daemon_down(held, node, daemon):
+        return Fitness.NONE
+    if is_daemon_paused(held, node, daemon):
+        return Fitness.PARTIAL
+    return _rate(node, can_act=node.up or node.is_restart_due)  # it would cancel that restart
+
+
 def _kill(on: ActiveFault, cause: str, host_up: bool) -> None:
     world = on.world
     for node in on.nodes:
@@ -202,8 +211,8 @@ class Stop(ProcessFault):
         deciding = [node for node in on.nodes if node.leading_term is not None] or on.nodes
         return all(node.process is None or _hands_over(node.process) for node in deciding)
 
-    def _fitness_of(self, node: Node) -> Fitness:
-        return _rate(node, can_act=node.up or node.is_restart_due)
+    def _fitness_of(self, node: Node, held: Held) -> Fitness:
+        return _rate_for_kill(node, held, self.process)
 
     def begin(self, on: ActiveFault) -> None:
         """Ask the targets to exit. One that still runs after the grace period or at its restart is killed."""
@@ -254,7 +263,7 @@ class Restart(Fault):
         """Return whether the machine is off, so that it boots with all its nodes."""
         return not node.host_up
 
-    def _fitness_of(self, node: Node) -> Fitness:
+    def _fitness_of(self, node: Node, held: Held) -> Fitness:
         return Fitness.NONE if node.up else Fitness.FULL
 
     def begin(self, on: ActiveFault) -> None:
@@ -290,8 +299,9 @@ class Pause(ProcessFault):
         """Return a clause such as "n1 was paused"."""
         return self._describe_hit(on, "paused")
 
-    def _fitness_of(self, node: Node) -> Fitness:
-        return _rate(node, can_act=node.up and not node.paused)
+    def _fitness_of(self, node: Node, held: Held) -> Fitness:
+        is_out = is_daemon_down(held, node, self.process) or is_daemon_paused(held, node, self.process)
+        return _rate(node, can_act=node.up and not (node.paused or is_out))
 
     def begin(self, on: ActiveFault) -> None:
         """Pause the targets. A process that crashes and restarts during the pause is no longer paused."""

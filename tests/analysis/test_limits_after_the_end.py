@@ -2,6 +2,8 @@
 
 from __future__ import annotations
 
+import re
+
 import pytest
 
 import leadersim
@@ -23,7 +25,7 @@ def check(result: leadersim.Result) -> CheckResult:
     return only
 
 
-def show(result: leadersim.Result | leadersim.Sweep) -> str:
+def show(result: object) -> str:
     return " ".join(str(result).split())
 
 
@@ -115,3 +117,20 @@ def test_the_seeds_with_a_handover_decide_a_limit_on_its_time() -> None:
     assert decide("n1", "< 3s") == "pass"
     assert decide("n1", "< 1us") == "fail"
     assert decide("a follower", "< 3s") == "inconclusive"
+
+
+def test_a_longer_duration_is_not_advised_if_a_fault_would_recur_in_it() -> None:
+    jobs = {"name": "job-scheduler", "interval": "1s", "catch_up": "1s", "fenced": True}
+    crash = {"every": "19s", "crash": "leader", "for": "5s"}
+    result = run(LEASE, "20s", crash, workload=jobs, expect={"anomalies.jobs_missed": "<= 2"})
+
+    assert (check(result).outcome, check(result).fix) == ("unknown", {})
+
+
+@pytest.mark.slow
+def test_explain_does_not_dilute_a_limit_on_availability() -> None:
+    """The availability is 85% with every seed."""
+    scenario = make_scenario("lease", "20s", pause_all(5), expect={"availability": ">= 86%"})
+    counts = re.search(r"occurred in (all|(\d+) of \2\b)", show(leadersim.explain(scenario)))
+
+    assert counts is not None

@@ -291,3 +291,37 @@ def test_a_successor_that_no_client_uses_does_not_extend_the_run() -> None:
 
     assert result.records[-1].at_ns == 80e9
     assert result.metrics["split_brain_time"] == pytest.approx(80 - result.leader_changes.elected_at[0])
+
+
+def test_a_clock_that_was_fast_earlier_does_not_shorten_the_watch_of_a_rival() -> None:
+    fast = {"at": "0s", "drift": "50%", "node": "contenders", "for": "38s"}
+    slow = {"at": "39s", "drift": "-80%", "node": "leader"}
+    cut = {"at": "39s", "partition": ["leader", "others"]}
+    result = run({"name": "lease", "timeout": "4s"}, "40s", fast, slow, cut)
+
+    assert result.metrics["split_brain_time"]
+    assert result.metrics.at_least("split_brain_time") is None
+
+
+@pytest.mark.slow
+def test_a_lock_that_stays_free_after_a_release_in_the_watch_is_not_healthy() -> None:
+    """With this seed, the lock is released at 137 s, and its next holder needs half a minute."""
+    outage = {"at": "55s", "power_off": "majority", "for": "60s"}
+    lock = {"name": "distributed-lock", "fenced": True}
+    result = run({"name": "etcd", "ttl": "15s"}, "60s", outage, workload=lock, seed=2)
+
+    assert result.metrics["not_recovered"] == 0
+
+
+@pytest.mark.parametrize(("ending", "count"), [({"for": "10s"}, 0), ({"for": "1h"}, 1), ({}, 0)], ids=str)
+def test_a_note_names_a_fault_whose_end_the_run_did_not_see(ending: dict[str, str], count: int) -> None:
+    _, _, result = ended({"at": "1s", "crash": "a follower", **ending})
+
+    assert len(result.metrics.facts.end.notes) == count
+
+
+def test_messages_are_not_counted_during_the_extension() -> None:
+    _, at_s, watched = ended({"at": "4999ms", "latency": "1ms"}, warm_up="0s")
+
+    assert at_s > 5
+    assert watched.metrics["messages"] == ended()[2].metrics["messages"]

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 import leadersim
+from leadersim._addons.hosted import patroni
 from sim.trace.records import FaultStarted
 from tests.support.runs import Entry, make_scenario, run
 
@@ -78,3 +79,21 @@ def test_a_crash_acts_on_a_process_that_is_about_to_be_restarted() -> None:
     crash = {"when": {"event": "crashed"}, "crash": "that node"}
 
     assert run("kubernetes", "30s", isolation, crash, warm_up="auto").status == "pass"
+
+
+@pytest.mark.slow
+@pytest.mark.skipif(not patroni.is_installed(), reason="needs Patroni")
+def test_a_second_stop_of_a_program_hits_the_other_follower() -> None:
+    """With this seed, a blind draw takes n2 twice."""
+    stop = {"stop": "a follower", "process": "patroni"}
+    result = run(
+        {"name": "patroni", "nodes": 3},
+        "7s",
+        {"at": "5s", **stop},
+        {"at": "6s", **stop},
+        seed=7,
+        stop_after_faults="1ms",
+    )
+    first, second = result.metrics.facts.of(FaultStarted)
+
+    assert first.targets != second.targets
