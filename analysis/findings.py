@@ -20,7 +20,7 @@ from analysis.measures.outages import find_ongoing_outage_ns
 from analysis.render import Severity
 from analysis.render.finding import CODE_OF_ANOMALY, EXCUSED, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
-from sim.trace.expectation import SHARES, VIOLATION_PREFIX, split_percentile
+from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (
     LOST_COMMIT,
     AnomalyDetected,
@@ -80,13 +80,19 @@ def explain_check(check: CheckResult, findings: Sequence[Finding], total: int = 
         if check.never_recovered:
             fields["measured"] = "lower, because the outage never ended"
         if check.reason == "downtime-unfinished":
-            is_share = split_percentile(check.name, METRICS)[0] in SHARES
-            fields["advice"] = " Inject the fault earlier." if is_share else ""
+            fields["advice"] = _advise_earlier_fault(check)
         if check.reason == "expectation-undecided":
             fields["reason"] = _explain_undecided(check)
     if total > 1 and check.seed is not None:
         fields = {**fields, "runs": check.runs, "total": total}
     return Finding(check.reason or "expectation-failed", fields, check.seed)
+
+
+def _advise_earlier_fault(check: CheckResult) -> str:
+    """Return a sentence if an earlier fault would decide a check, and a longer run is not suggested."""
+    # A limit on the downtime can exceed the whole `duration`, and then no earlier fault reaches it.
+    is_downtime = split_percentile(check.name, METRICS)[0] == "downtime"
+    return "" if is_downtime or "duration" in check.fix else " Inject the fault earlier."
 
 
 def _explain_undecided(check: CheckResult) -> str:

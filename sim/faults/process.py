@@ -330,6 +330,9 @@ class Freeze(Fault):
         """Return a clause such as "n1's machine froze"."""
         return f"{name_parts(on.targets, 'machine')} froze"
 
+    def _fitness_of(self, node: Node, held: Held) -> Fitness:
+        return _rate(node, can_act=node.up and not node.frozen)
+
     def begin(self, on: ActiveFault) -> None:
         """Freeze the targets whose process is running."""
         _suspend(on, frozen=True)

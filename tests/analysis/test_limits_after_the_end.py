@@ -125,6 +125,7 @@ def test_a_longer_duration_is_not_advised_if_a_fault_would_recur_in_it() -> None
     result = run(LEASE, "20s", crash, workload=jobs, expect={"anomalies.jobs_missed": "<= 2"})
 
     assert (check(result).outcome, check(result).fix) == ("unknown", {})
+    assert "Inject the fault earlier" in show(result)
 
 
 @pytest.mark.slow

@@ -23,7 +23,7 @@ def list_targets(first: Entry, second: Entry, protocol: object = RAFT) -> list[l
     return targets
 
 
-@pytest.mark.parametrize("second", ["crash", "stop", "power_off", "pause"])
+@pytest.mark.parametrize("second", ["crash", "stop", "power_off", "pause", "freeze"])
 @pytest.mark.parametrize("first", ["crash", "pause"])
 def test_a_second_fault_on_a_follower_hits_the_other_follower(first: str, second: str) -> None:
     for earlier, later in list_targets({first: "a follower"}, {second: "a follower", "for": "100ms"}):
