@@ -151,7 +151,7 @@ def misbehave(answer: Json) -> None:
     elif FLAW == "logs":
         print("INFO became leader")
     elif FLAW == "repeats":
-        print(json.dumps(answer))
+        sys.stdout.write(f"{json.dumps(answer)}\n" * 2)  # in one write, so that no timing can separate them
     elif FLAW.startswith("{"):
         answer |= json.loads(FLAW)
     while FLAW == "floods":
