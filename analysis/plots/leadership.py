@@ -14,6 +14,7 @@ from matplotlib.ticker import MultipleLocator
 
 from analysis.formatting import (
     format_count,
+    format_duration,
     format_instant,
     format_time_of_day,
     format_time_share,
@@ -215,6 +216,8 @@ def _build_service_row(metrics: Metrics) -> _Row:
     end_s = _seconds(facts.duration_ns)
     availability = metrics["availability"]
     total = "" if availability is None else f"{format_time_share(availability)} available"
+    if total and facts.duration_ns > facts.availability.to_ns:  # the time axis includes the extension
+        total += f"\nuntil {format_duration(facts.availability.to_ns)}"
     if facts.first_leader_ns is None:
         (band,) = outages(facts)
         return _Row("service", [Bar(0, end_s, grey(SOFT), [band.what])], total)
