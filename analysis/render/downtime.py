@@ -50,8 +50,6 @@ def downtime_of(outage: Outage) -> str:
     downtime = format_duration(outage.downtime_ns)
     if _is_after_end(outage):
         downtime = f"{format_duration(outage.after_end_ns)} after the end"
-    elif not outage.recovered:
-        downtime = format_duration(outage.downtime_ns + outage.after_end_ns)
     return downtime if outage.recovered else f"at least {downtime}"
 
 
