@@ -295,7 +295,9 @@ def _check_recovery(metrics: Metrics) -> CheckResult:
 
 def _check_faults(facts: Facts, with_threshold: Sequence[str]) -> Iterator[CheckResult]:
     idle = dict(facts.end.idle_faults)
-    in_vain = {record.fault for record in facts.of(FaultStarted) if record.changed_nothing}
+    in_vain = {
+        record.fault for record in facts.of(FaultStarted) if record.changed_nothing or record.drawn_down
+    }
     for fault in facts.listed_faults:
         index = fault.fault
         name = f"faults.{index}"
@@ -304,6 +306,8 @@ def _check_faults(facts: Facts, with_threshold: Sequence[str]) -> Iterator[Check
         elif index in facts.cut_short_ns:
             lost = facts.cut_short_ns[index] / SECOND
             check = report_unknown(name, "fault-cut-short", fault=fault.name, duration=lost)
+        elif index in facts.unfinished_faults:
+            check = report_unknown(name, "fault-unfinished", fault=fault.name)
         elif not fault.hits:
             check = report_unknown(name, "fault-missed", fault=fault.name)
             if fault.random and not fault.occurrences:

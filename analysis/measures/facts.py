@@ -27,6 +27,8 @@ from protocols.api import MS
 from sim.trace.records import (
     AnomalyTotal,
     CpuOverloaded,
+    FaultContinued,
+    FaultEnded,
     FaultStarted,
     Record,
     Resumed,
@@ -269,6 +271,19 @@ class Facts:
             if any(10 * fault.waited_ns > end_ns - due_ns for end_ns in repairs_ns & ends_ns):
                 waits_ns[fault.fault] = fault.waited_ns
         return waits_ns
+
+    @cached_property
+    def unfinished_faults(self) -> set[int]:
+        """The indexes of the user's own faults that act in steps, and that never got to their last step.
+
+        The run cannot wait for such a fault, because it does not know whether the steps will ever end.
+        """
+        if self.end.reason not in ("duration", "no leader"):  # the user has chosen the end
+            return set()
+        in_steps = {record.fault for record in self.of(FaultContinued)}
+        own = {record.fault for record in self.of(FaultStarted) if record.custom and not record.random}
+        ended = {record.fault for record in self.of(FaultEnded)}
+        return (in_steps & own) - ended
 
     @cached_property
     def overload(self) -> CpuOverloaded | None:

@@ -13,7 +13,7 @@ from sim.faults.process import SLOW_BASE_NS, Crash, Freeze, Slow
 from sim.rng.distributions import Constant
 from sim.scenario import Scenario
 from sim.syntax.quantities import write_duration
-from sim.trace.records import FaultContinued, FaultEnded, FaultStarted, Record, RunStarted, get_start
+from sim.trace.records import FaultEnded, FaultStarted, Record, RunStarted, get_start
 from sim.workloads.registry import keeps_log
 
 _HANDOVER_SETTINGS = ("release_on_cancel", "release_on_stop", "close_on_stop", "leadership_transfer")
@@ -71,20 +71,15 @@ def find_notes(
 def find_unseen_ends(scenario: Scenario, records: Sequence[Record]) -> Iterator[str]:
     """Yield a clause for each fault that was meant to end, but that outlasted even the extended run."""
     started: set[int] = set()
-    in_steps: set[int] = set()  # those whose `begin` is a generator
     ended: set[int] = set()
     for record in records:
         if type(record) is FaultStarted and not (record.missed or record.at_once or record.random):
             started.add(record.fault)
-        elif type(record) is FaultContinued:
-            in_steps.add(record.fault)
         elif type(record) is FaultEnded:
             ended.add(record.fault)
 
     for index, fault in enumerate(scenario.faults):
-        is_users_script = index in in_steps and fault._has_own_effect()
-        has_end = fault.duration_ns is not None or is_users_script
-        if has_end and index in started - ended:
+        if fault.duration_ns is not None and index in started - ended:
             yield (
                 "the run ended before this fault did, so it does not show what happens when the fault ends: "
                 f"{get_start(records).faults[index]}"

@@ -16,7 +16,7 @@ from sim.faults.disk_and_clock import DiskFault, Drift
 from sim.faults.network import Bridge, Cut, Flap, LinkFault, Partition, Ring
 from sim.faults.process import Restart
 from sim.syntax.selectors import resolve_static
-from sim.trace.records import FaultStarted, LinksCut, LinksHealed, LockDeleted, Record
+from sim.trace.records import FaultEnded, FaultStarted, LinksCut, LinksHealed, LockDeleted, Record, Started
 
 _EMPTY_WITH_FEW_SERVERS = {"minority", "minority without the leader"}
 
@@ -50,7 +50,24 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
             "The selected nodes were already down or paused when it began. Select other nodes or, if you "
             "meant to keep these out for longer, lengthen the earlier fault instead."
         )
+    if all(_has_stayed_down(world.trace.events, hit) for hit in hits):
+        return "It drew a node that was down for as long as the fault lasted. Run it with more seeds."
     return _explain_idle_hits(world, fault, hits)
+
+
+def _has_stayed_down(records: Sequence[Record], hit: FaultStarted) -> bool:
+    """Return whether a fault needs a running node, but drew one that was down from its start to its end."""
+    lasts_while_down = hit.category in ("crash", "clock")  # a wiped disk or a wrong clock matters later
+    if not hit.drawn_down or hit.at_once or lasts_while_down:
+        return False
+    for record in records:
+        if record.at_ns <= hit.at_ns:
+            continue
+        if type(record) is Started and record.node == hit.drawn_down:
+            return False
+        if type(record) is FaultEnded and (record.fault, record.targets) == (hit.fault, hit.targets):
+            break
+    return True
 
 
 def _explain_idle_hits(world: World, fault: Fault, hits: Sequence[FaultStarted]) -> str:

@@ -32,6 +32,18 @@ EXPECT = {
 }
 
 
+def build(protocol: str, fault: dict[str, object], workload: str) -> dict[str, object]:
+    return {
+        "warm_up": "auto",
+        "duration": "20s",
+        "protocol": {"name": protocol, "nodes": 3, "timeout": "2s", **PROTOCOLS[protocol]},
+        "network": {"latency": "2ms"},
+        "faults": [fault],
+        "expect": EXPECT,
+        **WORKLOADS[workload],
+    }
+
+
 def list_expectations(result: leadersim.Result, outcome: str) -> set[str]:
     checks = result.verdict.checks
     return {check.name for check in checks if check.kind == "expect" and check.outcome == outcome}
@@ -42,15 +54,7 @@ def list_expectations(result: leadersim.Result, outcome: str) -> set[str]:
 @pytest.mark.parametrize("fault", FAULTS)
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_worse_system_does_not_pass(protocol: str, fault: str, workload: str) -> None:
-    scenario = {
-        "warm_up": "auto",
-        "duration": "20s",
-        "protocol": {"name": protocol, "nodes": 3, "timeout": "2s", **PROTOCOLS[protocol]},
-        "network": {"latency": "2ms"},
-        "faults": [{"at": "3s", "for": "7s", **FAULTS[fault]}],
-        "expect": EXPECT,
-        **WORKLOADS[workload],
-    }
+    scenario = build(protocol, {"at": "3s", "for": "7s", **FAULTS[fault]}, workload)
     more_patient = ["timeout=20s"]
     harsher = ["faults.0.for=30s", "faults.1={at: 15s, crash: leader, for: 1s}"]
     if protocol == "raft":
@@ -94,14 +98,8 @@ LATE_FAULTS: dict[str, dict[str, object]] = {
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_a_permanent_fault_that_begins_late_does_not_pass(protocol: str, fault: str, workload: str) -> None:
     """It is worse than the same fault for 7 s, and as bad as in a longer run."""
-    scenario = {
-        "duration": "20s",
-        "protocol": {"name": protocol, "nodes": 3, "timeout": "2s", **PROTOCOLS[protocol]},
-        "network": {"latency": "2ms"},
-        "faults": [{"at": "19.9s", **LATE_FAULTS[fault]}],
-        "expect": EXPECT | {"split_brain_time": 0},
-        **WORKLOADS[workload],
-    }
+    scenario = build(protocol, {"at": "19.9s", **LATE_FAULTS[fault]}, workload)
+    scenario["expect"] = EXPECT | {"split_brain_time": 0}
     permanent = leadersim.run(scenario)
     if any(check.outcome != "ok" for check in permanent.verdict.checks if check.kind != "expect"):
         return  # it would not pass with any expectation

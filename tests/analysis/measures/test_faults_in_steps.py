@@ -49,3 +49,11 @@ def test_a_later_flap_is_not_blamed_on_a_fault_that_starts_at_the_same_instant()
 
     assert {change.cause for change in beside_decoy} == {"unknown"}
     assert {change.cause for change in later} <= {"flap", "unknown"}
+
+
+def test_a_run_that_ends_before_the_last_step_of_a_fault_does_not_pass() -> None:
+    """The kill is due at 5.9 s, and the watch of the fault's start ends at 4.9 s."""
+    late_kill: Any = LateKill
+    scenario = leadersim.Scenario(duration="4s", protocol="raft", faults=[late_kill("leader", at="3.9s")])
+
+    assert leadersim.run(scenario).checks.reason[0] == "fault-unfinished"

@@ -97,3 +97,26 @@ def test_a_second_stop_of_a_program_hits_the_other_follower() -> None:
     first, second = result.metrics.facts.of(FaultStarted)
 
     assert first.targets != second.targets
+
+
+@pytest.mark.parametrize(
+    "second", [{"isolate": "a follower"}, {"partition": ["a follower", "others"]}], ids=str
+)
+def test_a_run_in_which_a_network_fault_drew_a_dead_node_does_not_pass(second: Entry) -> None:
+    """Whenever it draws the other follower, the quorum is lost for 1 s."""
+    faults = {"at": "100ms", "crash": "a follower"}, {"at": "200ms", "for": "1s", **second}
+    scenario = make_scenario(RAFT, "2s", *faults, expect={"downtime": "< 500ms"})
+
+    assert set(leadersim.sweep(scenario, seeds=SEEDS, jobs=1).runs.verdict) == {"fail", "inconclusive"}
+    assert leadersim.sweep(scenario | {"expect": {}}, seeds=SEEDS, jobs=1).status == "pass"
+
+
+def test_an_isolation_acts_on_a_node_that_restarts_during_it() -> None:
+    faults = (
+        {"at": "100ms", "crash": "a follower", "for": "200ms"},
+        {"at": "200ms", "isolate": "a follower", "for": "1s"},
+    )
+
+    assert set(leadersim.sweep(make_scenario(RAFT, "2s", *faults), seeds=SEEDS, jobs=1).runs.verdict) == {
+        "pass"
+    }
