@@ -21,7 +21,6 @@ from analysis.formatting import (
     format_share,
     format_time_share,
 )
-from analysis.measures.distribution import Observed, format_observed
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
@@ -44,7 +43,6 @@ from analysis.replay_command import ReplayCommand
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import IF_INTENDED, TO_DECIDE
-from protocols.api import SECOND
 from sim.trace.wording import join_words
 
 _EVENTS_MAX = 12
@@ -184,28 +182,17 @@ def _notes(findings: Sequence[Finding], codes: Sequence[str]) -> list[Paragraph]
 def _downtime(metrics: Metrics) -> Iterator[Block]:
     facts = metrics.facts
     outages = facts.outages
-    measured = facts.availability
     if metrics["availability"] is None:
         yield Paragraph("The downtime was not measured.")
         return
-    period = f"from {_time(measured.from_ns, facts)} to {_time(measured.to_ns, facts)}"
-    if not (measured.downtime_ns or facts.downtime_after_end_ns or outages):
-        yield Paragraph(f"There was no downtime {period}.")
-        return
-    downtime = format_duration(measured.downtime_ns)
-    total = f"The downtime was {downtime}"
-    if outages:
-        if not outages[-1].recovered:
-            total = f"The downtime was at least {downtime}"
-        total += f", in {format_count(len(outages), 'outage')}"
-    share = format_time_share(metrics["availability"])
-    if facts.has_workload:
-        yield Paragraph(f"{total}. The service was available {share} of the time {period}.")
-    else:
-        yield Paragraph(f"{total}. There was a leader {share} of the time {period}.")
+    yield Paragraph(_describe_period(facts, metrics["availability"]))
     if facts.downtime_after_end_ns:
-        after_end = Observed(facts.downtime_after_end_ns / SECOND, facts.ends_in_outage)
-        yield Paragraph(f"After that, there was another {format_observed(after_end)} of downtime.")
+        later = format_duration(facts.downtime_after_end_ns)
+        if facts.ends_in_outage:
+            later = f"at least {later}"
+        yield Paragraph(f"The downtime after that was {later}.")
+    if not outages:
+        return
     longest = sorted(outages, key=attrgetter("downtime_ns"), reverse=True)[:_OUTAGES_MAX]
     rows = []
     for outage in sorted(longest, key=attrgetter("from_ns")):
@@ -219,6 +206,24 @@ def _downtime(metrics: Metrics) -> Iterator[Block]:
             "Downtime is averaged over all clients, so it is shorter than an outage that affects only some.",
             minor=True,
         )
+
+
+def _describe_period(facts: Facts, availability: float) -> str:
+    """Return the sentences on the downtime and the availability within the scenario's `duration`."""
+    measured = facts.availability
+    period = f"from {_time(measured.from_ns, facts)} to {_time(measured.to_ns, facts)}"
+    if not measured.downtime_ns:
+        return f"There was no downtime {period}."
+    downtime = format_duration(measured.downtime_ns)
+    total = f"The downtime was {downtime}"
+    if facts.outages:
+        if facts.ends_in_outage:
+            total = f"The downtime was at least {downtime}"
+        total += f", in {format_count(len(facts.outages), 'outage')}"
+    share = format_time_share(availability)
+    if facts.has_workload:
+        return f"{total}. The service was available {share} of the time {period}."
+    return f"{total}. There was a leader {share} of the time {period}."
 
 
 def _cause(outage: Outage) -> str:
