@@ -296,7 +296,9 @@ def _check_recovery(metrics: Metrics) -> CheckResult:
 def _check_faults(facts: Facts, with_threshold: Sequence[str]) -> Iterator[CheckResult]:
     idle = dict(facts.end.idle_faults)
     in_vain = {
-        record.fault for record in facts.of(FaultStarted) if record.changed_nothing or record.drawn_down
+        record.fault
+        for record in facts.of(FaultStarted)
+        if record.changed_nothing or record.drew_inactive_node
     }
     for fault in facts.listed_faults:
         index = fault.fault

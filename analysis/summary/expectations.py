@@ -25,8 +25,10 @@ def tabulate_expectations(checks: Sequence[CheckResult], runs: Runs) -> Table:
     for title in _TITLES:
         cells = [own.get(title, "") for own in figures]
         if any(cells):
-            is_prose = has_words and title != "affected runs"
-            columns.append(Column(title) if is_prose else Column(title, "number"))
+            if has_words and title != "affected runs":
+                columns.append(Column(title))
+            else:
+                columns.append(Column(title, "number"))
             for row, cell in zip(rows, cells, strict=True):
                 row.append(cell)
     return Table(columns, rows)

@@ -16,7 +16,7 @@ from sim.faults.disk_and_clock import DiskFault, Drift
 from sim.faults.network import Bridge, Cut, Flap, LinkFault, Partition, Ring
 from sim.faults.process import Restart
 from sim.syntax.selectors import resolve_static
-from sim.trace.records import FaultEnded, FaultStarted, LinksCut, LinksHealed, LockDeleted, Record, Started
+from sim.trace.records import FaultStarted, LinksCut, LinksHealed, LockDeleted, Record
 
 _EMPTY_WITH_FEW_SERVERS = {"minority", "minority without the leader"}
 
@@ -25,7 +25,7 @@ def find_idle_faults(world: World, faults: Sequence[Fault]) -> Iterator[tuple[in
     """Yield the index of each entry of `faults:` that struck only in vain, and the reason as a sentence."""
     occurrences: dict[int, list[FaultStarted]] = {}
     for record in world.trace.events:
-        if type(record) is FaultStarted and not record.custom:
+        if type(record) is FaultStarted:
             occurrences.setdefault(record.fault, []).append(record)
     for index, fault in enumerate(faults):
         if index in occurrences and (reason := _explain_idleness(world, fault, occurrences[index])):
@@ -35,39 +35,37 @@ def find_idle_faults(world: World, faults: Sequence[Fault]) -> Iterator[tuple[in
 def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultStarted]) -> str:
     """Return why no occurrence of a fault had an effect, or "" if one may have had."""
     hits = [record for record in occurrences if not record.missed]
-    if isinstance(fault, Restart):
+    if isinstance(fault, Restart) and not occurrences[0].custom:
         return _explain_idle_restart(world, fault, hits)
     if not hits:
-        words = {part for selector in fault.selectors for part in selector.parts}
-        if len(world.servers) < 3 and words & _EMPTY_WITH_FEW_SERVERS:
-            return (
-                "A cluster of fewer than three servers has no minority. Select `a follower` or `a server` "
-                "instead."
-            )
-        return ""
+        return _explain_lack_of_targets(world, fault)
+    if all(map(_was_unlucky, hits)):
+        return "It drew a node that was already down or paused. Run it with more seeds."
+    if hits[0].custom:
+        return ""  # it can do anything
     if all(hit.changed_nothing for hit in hits):
         return (
             "The selected nodes were already down or paused when it began. Select other nodes or, if you "
             "meant to keep these out for longer, lengthen the earlier fault instead."
         )
-    if all(_has_stayed_down(world.trace.events, hit) for hit in hits):
-        return "It drew a node that was down for as long as the fault lasted. Run it with more seeds."
     return _explain_idle_hits(world, fault, hits)
 
 
-def _has_stayed_down(records: Sequence[Record], hit: FaultStarted) -> bool:
-    """Return whether a fault needs a running node, but drew one that was down from its start to its end."""
-    lasts_while_down = hit.category in ("crash", "clock")  # a wiped disk or a wrong clock matters later
-    if not hit.drawn_down or hit.at_once or lasts_while_down:
-        return False
-    for record in records:
-        if record.at_ns <= hit.at_ns:
-            continue
-        if type(record) is Started and record.node == hit.drawn_down:
-            return False
-        if type(record) is FaultEnded and (record.fault, record.targets) == (hit.fault, hit.targets):
-            break
-    return True
+def _was_unlucky(hit: FaultStarted) -> bool:
+    """Return whether a fault drew a node that was out of service anyway, and so tested no further loss."""
+    # A restart is meant for such a node, and the built-in crashes know themselves whether they can act on it.
+    suits_inactive_node = hit.category == "restart" or (hit.category == "crash" and not hit.custom)
+    return hit.drew_inactive_node and not suits_inactive_node
+
+
+def _explain_lack_of_targets(world: World, fault: Fault) -> str:
+    words = {part for selector in fault.selectors for part in selector.parts}
+    if len(world.servers) < 3 and words & _EMPTY_WITH_FEW_SERVERS:
+        return (
+            "A cluster of fewer than three servers has no minority. Select `a follower` or `a server` "
+            "instead."
+        )
+    return ""
 
 
 def _explain_idle_hits(world: World, fault: Fault, hits: Sequence[FaultStarted]) -> str:

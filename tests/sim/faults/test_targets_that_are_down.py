@@ -6,6 +6,7 @@ import pytest
 
 import leadersim
 from leadersim._addons.hosted import patroni
+from leadersim.faults import ActiveFault, Fault, Targets
 from sim.trace.records import FaultStarted
 from tests.support.runs import Entry, make_scenario, run
 
@@ -111,12 +112,30 @@ def test_a_run_in_which_a_network_fault_drew_a_dead_node_does_not_pass(second: E
     assert leadersim.sweep(scenario | {"expect": {}}, seeds=SEEDS, jobs=1).status == "pass"
 
 
-def test_an_isolation_acts_on_a_node_that_restarts_during_it() -> None:
-    faults = (
-        {"at": "100ms", "crash": "a follower", "for": "200ms"},
-        {"at": "200ms", "isolate": "a follower", "for": "1s"},
-    )
+class Unplug(Fault):
+    """A user's own fault, which does nothing."""
 
-    assert set(leadersim.sweep(make_scenario(RAFT, "2s", *faults), seeds=SEEDS, jobs=1).runs.verdict) == {
-        "pass"
-    }
+    nodes: Targets
+
+    def begin(self, on: ActiveFault) -> None:
+        """Do nothing."""
+
+
+@pytest.mark.parametrize(
+    "second",
+    [
+        {"slow": "a follower", "factor": "10x"},
+        {"drift": "1%", "node": "a follower"},
+        {"name": f"{__name__}:Unplug", "nodes": "a follower"},
+    ],
+    ids=["slow", "drift", "own"],
+)
+def test_any_fault_that_drew_a_paused_node_is_inconclusive(second: Entry) -> None:
+    faults = {"at": "100ms", "pause": "a follower", "for": "1s"}, {"at": "200ms", "for": "100ms", **second}
+    outcomes = set()
+    for seed in SEEDS:
+        result = run(RAFT, "2s", *faults, seed=seed)
+        paused, drawn = result.metrics.facts.of(FaultStarted)
+        outcomes.add((paused.targets == drawn.targets, result.status))
+
+    assert outcomes == {(True, "inconclusive"), (False, "pass")}
