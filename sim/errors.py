@@ -157,6 +157,11 @@ class ScenarioError(UserError):
         return type(self), (self.problems,)
 
 
+def reject_input(file: str, message: str, path: str = "") -> ScenarioError:
+    """Return the error for one problem without a position, such as a file that cannot be read."""
+    return ScenarioError([Problem(file, 1, 1, path, message)])
+
+
 class SweepLost(LeadersimError):
     """A sweep or a fuzzing search had to stop because its worker processes died or became unreachable."""
 

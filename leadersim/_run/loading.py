@@ -31,7 +31,7 @@ from protocols.api import (
     with_effective_values,
 )
 from sim.cluster.shared_timing import find_shared_timing
-from sim.errors import Problem, ScenarioError, UserError
+from sim.errors import ScenarioError, UserError, reject_input
 from sim.interface import is_command_line
 from sim.run import topology_of
 from sim.scenario import model
@@ -265,7 +265,7 @@ def _only_file(name: str | Path) -> Path:
         text = (
             f"has {len(others) + 1} scenarios; choose one, such as {shortest(first)}, or use leadersim.sweep"
         )
-        raise ScenarioError([Problem(str(name), 1, 1, "", text)])
+        raise reject_input(str(name), text)
     return first
 
 

@@ -5,7 +5,7 @@ A transfer or membership change is a message from the node to itself, so a pause
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from typing import Any, Self
 
@@ -13,11 +13,13 @@ from pydantic import Field, model_validator
 
 from protocols import api
 from protocols.common.callbacks import check_result
+from protocols.registry import BUILT_IN
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.wording import describe_selector
-from sim.syntax.base import Model, validation_error
-from sim.syntax.selectors import Nodes, SelectorContext, Targets
+from sim.syntax.base import Context, Model
+from sim.syntax.mistakes import Mistake
+from sim.syntax.selectors import Nodes, SelectorContext, Targets, list_known_targets
 from sim.trace.records import FaultStarted
 from sim.trace.wording import join_words, name_nodes, name_parts, were
 
@@ -130,9 +132,7 @@ class Members(Fault):
     def _changes_something(self) -> Self:
         change = self.members
         if change.voters is None and change.learners is None and change.remove is None:
-            raise validation_error(
-                [(("members",), "found no change; expected one of voters, learners, remove")]
-            )
+            raise Mistake("found no change; expected one of voters, learners, remove").at("members")
         return self
 
     def record(self, on: ActiveFault) -> FaultStarted:
@@ -217,6 +217,18 @@ class DeleteLock(Fault):
     def _is_of_holder(self) -> bool:
         return self.delete_lock.parts == ("leader",)
 
+    def _find_obstacles(
+        self, spec: api.ProtocolSpec, group: api.Group, context: Context
+    ) -> Iterator[Mistake]:
+        targets = list_known_targets(self.delete_lock, group, context.place)
+        if reason := _explain_missing_lock(spec, group, context):
+            yield Mistake(reason).at("delete_lock")
+        elif targets and set(targets).isdisjoint(group.contenders):
+            text = "only contenders own a lock; select `leader`, `a follower` or `contenders`"
+            yield Mistake(text).at("delete_lock")
+        if self.key and not spec.is_service:
+            yield Mistake(f"{context.protocol_name} has only one lock; leave this key out").at("key")
+
     def _select(self, context: SelectorContext) -> tuple[Nodes, ...]:
         if self._is_of_holder and not context.leader:  # only the store knows whose lock it has
             return (context.world.contenders,)
@@ -224,6 +236,23 @@ class DeleteLock(Fault):
 
     def _list_owners(self, on: ActiveFault) -> Nodes:
         return tuple(node for node in on.targets if node in on.world.contenders)
+
+
+def _explain_missing_lock(spec: api.ProtocolSpec, group: api.Group, context: Context) -> str:
+    """Return why a protocol has no lock that can be deleted, or "" if it has one."""
+    from protocols.testing import samples
+
+    name = context.protocol_name
+    if spec.is_service and not spec.peers:
+        kinds = "of one kind: etcd, ZooKeeper, Kubernetes or Redis"
+        text = f"the lock of {name} can be found only if its servers outside `writes` are {kinds}"
+        return "" if spec.lock_servers else text
+    servers = () if spec.is_service else samples(spec, context.parameters, group.servers)
+    if any(supports(process, api.DeleteLock) for _, _, process in servers):
+        return ""
+    if name in BUILT_IN or spec.is_service:
+        return f"{name} has no lock to delete, because its nodes elect their leader themselves"
+    return f"the servers of {name} have no handler for the message DeleteLock"
 
 
 def _send(on: ActiveFault, command: object) -> None:

@@ -16,7 +16,8 @@ from sim.faults.base import NETWORK, AffectedPart, Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.network import Partition
 from sim.faults.process import Crash, PowerOff, Restart, Wipe
-from sim.syntax.base import Context, ErrorAt, validation_error
+from sim.syntax.base import Context
+from sim.syntax.mistakes import Mistake, raise_all
 from sim.syntax.selectors import Nodes, list_candidates, resolve_static, spread_to_machines
 from sim.syntax.times import write_time
 from sim.trace.node_names import NodeNames
@@ -29,12 +30,10 @@ def check(faults: tuple[Fault, ...], context: Context) -> None:
     """Reject conflicting faults, and restarts of processes that cannot be down.
 
     Raises:
-        ValidationError: It lists all errors.
+        ValueError: It carries all mistakes.
     """
     if context.names is not None and context.is_start_known and not context.allows_conflicts:
-        errors = [*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)]
-        if errors:
-            raise validation_error(sorted(errors, key=lambda error: str(error[0])))
+        raise_all([*islice(_overlaps(faults, context), _OVERLAPS_SHOWN), *_restarts(faults, context)])
 
 
 @dataclass(frozen=True, slots=True)
@@ -47,7 +46,7 @@ class _Span:
     end: int
 
 
-def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
+def _overlaps(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
     enders = tuple(fault for fault in faults if type(fault).ends is not Fault.ends)
     starts = []
     for index, fault in enumerate(faults):
@@ -159,7 +158,7 @@ def _end(fault: Fault, start: int, enders: tuple[Fault, ...], context: Context) 
     return min(ends)
 
 
-def _overlap(earlier: _Span, later: _Span, resource: str | tuple[str, str], context: Context) -> ErrorAt:
+def _overlap(earlier: _Span, later: _Span, resource: str | tuple[str, str], context: Context) -> Mistake:
     until = "" if earlier.end == _FOREVER else f" until {write_time(earlier.end, context)}"
     advice = "; heal it first" if earlier.fault.heals else "; end it first"
     if isinstance(resource, tuple):
@@ -172,17 +171,20 @@ def _overlap(earlier: _Span, later: _Span, resource: str | tuple[str, str], cont
         f"found {later.fault.name} at {write_time(later.start, context)} while the {earlier.fault.name} of "
         f"{place} is still active{on}{until}{advice}"
     )
-    return (later.index, later.fault.name), message
+    return Mistake(message).at(later.index, later.fault.name)
 
 
-def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[ErrorAt]:
+def _restarts(faults: tuple[Fault, ...], context: Context) -> Iterator[Mistake]:
     """Yield an error for each restart whose targets cannot have crashed before."""
     for index, fault in enumerate(faults):
         if not isinstance(fault, Restart) or fault.fixed_at is None:
             continue
         if not any(_may_kill(other, fault, fault.fixed_at, context) for other in faults):
             at = write_time(fault.fixed_at, context)
-            yield (index, "restart"), f"found a restart at {at} of a process that has not crashed before"
+            yield Mistake(
+                f"found a restart at {at} of a process that has not crashed before; to restart a running "
+                "process, use `crash` with `for`, which says how long it stays down"
+            ).at(index, "restart")
 
 
 def _may_kill(fault: Fault, restart: Restart, at: int, context: Context) -> bool:

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Annotated, Any, cast
@@ -13,7 +13,9 @@ from protocols import api
 from sim.errors import UserError
 from sim.faults.base import ActiveFault, AffectedPart, Fault, Held
 from sim.faults.wording import describe_selector
-from sim.syntax.selectors import Nodes
+from sim.syntax.base import Context
+from sim.syntax.mistakes import Mistake
+from sim.syntax.selectors import Nodes, list_known_targets
 from sim.trace.wording import name_nodes, were
 
 if TYPE_CHECKING:
@@ -38,6 +40,28 @@ class ProcessFault(Fault):
         if "process" not in entry:
             return super().describe(entry)
         return f"{cls.noun} of {entry['process']} on {describe_selector(entry[cls.main_key()])}"
+
+    def _find_obstacles(
+        self, spec: api.ProtocolSpec, group: api.Group, context: Context
+    ) -> Iterator[Mistake]:
+        if self.process is not None and (reason := self._refuse_process(spec, group, context)):
+            yield Mistake(reason).at("process")
+
+    def _refuse_process(self, spec: api.ProtocolSpec, group: api.Group, context: Context) -> str:
+        """Return why the fault cannot hit the program that `process` names, or "" if it can."""
+        daemons = {daemon.key: daemon for daemon in spec.daemons}
+        if not daemons:
+            return f"a node of {context.protocol_name} runs only one process; leave this key out"
+        if self.process not in daemons:
+            return f"found '{self.process}', expected one of {', '.join(daemons)}"
+        daemon = daemons[self.process]
+        if not set(list_known_targets(self.selectors[0], group, context.place)) <= set(group.contenders):
+            return f"only the contenders run {daemon.name}, and this fault hits other nodes"
+        if daemon.restarted_by and self.category == "crash" and self.for_ is not None:
+            return f"{daemon.restarted_by} restarts {daemon.name}; leave `for` out"
+        if "grace_period" in self.model_fields_set:
+            return "grace_period applies only when the whole node is stopped"
+        return ""
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[AffectedPart]:
         """Return the programs that it hits. Without a duration there are none: another may restart them."""

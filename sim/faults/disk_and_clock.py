@@ -12,9 +12,9 @@ from pydantic import Field, model_validator
 from sim.faults.base import ActiveFault, AffectedPart, Fault
 from sim.faults.wording import describe_selector, with_duration
 from sim.rng.distributions import Constant, Distribution, get_for_node
-from sim.syntax.base import Model, RateError, SignedDuration, validation_error
-from sim.syntax.corrections import suggest_value
+from sim.syntax.base import Model, RateError, SignedDuration
 from sim.syntax.distributions import DurationDistribution, FaultDuration, FsyncDistribution
+from sim.syntax.mistakes import Mistake, suggest_value
 from sim.syntax.quantities import rate_error
 from sim.syntax.selectors import Nodes, Selector, Targets
 from sim.trace.records import ClockChanged, DiskWritten, FaultStarted
@@ -183,7 +183,7 @@ class ClockFault(Fault):
     @model_validator(mode="after")
     def _a_step_has_no_duration(self) -> Self:
         if self.clock.step is not None and self.for_ is not None:
-            raise validation_error([(("for",), "a step happens at once and has no duration")])
+            raise Mistake("a step happens at once and has no duration").at("for")
         return self
 
     @property

@@ -19,11 +19,12 @@ from sim.faults.base import (
     RequiredDuration,
     has_timing_jitter,
 )
-from sim.faults.triggers import ClassName
+from sim.faults.class_names import ClassName, find_unknown_class
 from sim.faults.wording import describe_selector, in_words
-from sim.syntax.base import Model, PositiveDuration, keys_of, validation_error
+from sim.syntax.base import Context, Model, PositiveDuration, keys_of
 from sim.syntax.distributions import DurationDistribution
 from sim.syntax.links import LinkChanges, LossField, reject_jitter
+from sim.syntax.mistakes import Mistake
 from sim.syntax.selectors import Nodes, Selector, Targets, list_candidates
 from sim.trace.wording import LISTED_MAX, join_words, name_nodes, were
 
@@ -171,7 +172,7 @@ class Isolate(Fault):
     def _has_another_direction(self) -> Self:
         if self.silent_after is not None and self.direction == "both":
             text = "both directions are cut at once; expected direction in or out"
-            raise validation_error([(("silent_after",), text)])
+            raise Mistake(text).at("silent_after")
         return self
 
     @classmethod
@@ -567,7 +568,7 @@ class Degrade(LinkFault):
     def _changes_something(self) -> Self:
         if not self.degrade.changes():
             keys = "latency, loss, duplicate, reorder, fifo, bandwidth"
-            raise validation_error([(("degrade",), f"found no link property; expected one of {keys}")])
+            raise Mistake(f"found no link property; expected one of {keys}").at("degrade")
         return self
 
     @property
@@ -602,12 +603,11 @@ class Degrade(LinkFault):
         only = f" of {self.degrade.message}" if self.degrade.message else ""
         return frozenset((what + only, link) for what, link in super().touches(groups))
 
-    @property
-    def classes(self) -> dict[tuple[str, ...], str]:
-        """The classes that the entry names, including the message type that is affected."""
-        return super().classes | (
-            {("degrade", "message"): self.degrade.message} if self.degrade.message else {}
-        )
+    def _find_obstacles(self, spec: ProtocolSpec, group: Group, context: Context) -> Iterator[Mistake]:
+        if spec.is_hosted:  # the classes of a program are loaded in another process
+            return
+        for mistake in find_unknown_class("message", self.degrade.message):
+            yield mistake.at("degrade")
 
     @property
     def duplicates(self) -> bool:
@@ -628,14 +628,15 @@ class ResetConnections(Fault):
     reset_connections: Targets = Field(description="nodes whose connections are reset")
     to: Targets | None = Field(None, description="only the connections with these nodes (default: all)")
 
-    def can_act(self, protocol: ProtocolSpec, parameters: Any, group: Group) -> bool:
-        """Return whether a possible target uses TCP. A hosted program is assumed to.
+    def _find_obstacles(self, spec: ProtocolSpec, group: Group, context: Context) -> Iterator[Mistake]:
+        if not self._may_use_tcp(spec, context.parameters, group):
+            yield Mistake(
+                f"these nodes have no TCP connections in the model of {context.protocol_name}, so a reset "
+                "would have no effect; use a short `isolate` to lose the messages in flight"
+            ).at(self.name)
 
-        Args:
-            protocol: The protocol of the scenario.
-            parameters: An instance of its parameters dataclass.
-            group: The nodes by role, including those of the workload.
-        """
+    def _may_use_tcp(self, protocol: ProtocolSpec, parameters: Any, group: Group) -> bool:
+        """Return whether a possible target uses TCP. A hosted program is assumed to."""
         if protocol.is_hosted:
             return True
         from protocols.testing import samples

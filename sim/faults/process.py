@@ -7,6 +7,7 @@ nodes, and registers what undoes it. The nemesis makes those calls when the faul
 
 from __future__ import annotations
 
+from collections.abc import Iterator
 from dataclasses import replace
 from functools import partial
 from typing import TYPE_CHECKING, Annotated
@@ -18,9 +19,10 @@ from sim.errors import UserError
 from sim.faults.base import ActiveFault, Fault, Held, RequiredDuration
 from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon, is_daemon_down, is_daemon_paused
 from sim.rng.distributions import Constant, get_for_node
-from sim.syntax.base import Factor, PositiveDuration
+from sim.syntax.base import Context, Factor, PositiveDuration
 from sim.syntax.distributions import FaultDuration
-from sim.syntax.selectors import Fitness, Targets
+from sim.syntax.mistakes import Mistake
+from sim.syntax.selectors import Fitness, Targets, list_known_targets
 from sim.trace.wording import name_nodes, name_parts, were
 
 if TYPE_CHECKING:
@@ -108,6 +110,17 @@ class Wipe(Fault):
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1's disk was wiped"."""
         return f"{name_parts(on.targets, 'disk')} {'was' if len(on.targets) == 1 else 'were'} wiped"
+
+    def _find_obstacles(
+        self, spec: api.ProtocolSpec, group: api.Group, context: Context
+    ) -> Iterator[Mistake]:
+        """Refuse targets that store nothing, for which this is a crash. `begin` refuses the workload."""
+        members = {"contender": group.contenders, "server": group.servers}
+        with_disk = {node for role in spec.roles if has_disk(spec, role) for node in members[role.name]}
+        targets = set(list_known_targets(self.wipe, group, context.place))
+        if not targets & with_disk and targets & {*group.contenders, *group.servers}:
+            advice = "; its state is on the servers, so select `a server` or `servers`" if with_disk else ""
+            yield Mistake(f"these nodes store nothing for {context.protocol_name}{advice}").at("wipe")
 
     def begin(self, on: ActiveFault) -> None:
         """Kill the targets and empty their disks."""

@@ -11,7 +11,8 @@ from pydantic import Field, model_validator
 from sim.faults.base import ActiveFault, Fault
 from sim.faults.network import around
 from sim.faults.triggers import REQUEST_SENT
-from sim.syntax.base import PositiveDuration, validation_error
+from sim.syntax.base import PositiveDuration
+from sim.syntax.mistakes import Mistake
 from sim.syntax.quantities import write_duration
 
 if TYPE_CHECKING:
@@ -42,7 +43,7 @@ class Lose(Fault):
     def _has_a_request(self) -> Self:
         if self.when is None or self.when.event != REQUEST_SENT or self.delay or self.jitter:
             text = f"expected `when: {{event: {REQUEST_SENT}}}`, which selects the request, without a delay"
-            raise validation_error([(("lose",), text)])
+            raise Mistake(text).at("lose")
         return self
 
     @classmethod

@@ -7,15 +7,17 @@ from __future__ import annotations
 
 import re
 from collections import defaultdict, deque
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
 from dataclasses import dataclass
 from fnmatch import fnmatchcase
 from typing import TYPE_CHECKING, Annotated, Any, Self
 
-from pydantic import Field, model_validator
+from pydantic import Field, ValidationInfo, model_validator
 
 from protocols.api import NOTES
-from sim.syntax.base import Context, Model, PositiveDuration, nearest, validation_error
+from sim.faults.class_names import ClassName, find_unknown_class
+from sim.syntax.base import Context, Model, PositiveDuration, nearest
+from sim.syntax.mistakes import Mistake, raise_all
 from sim.syntax.quantities import Syntax, describe
 from sim.syntax.selectors import SelectorContext, TriggerTargets, resolve
 from sim.trace.expectation import OPERATORS
@@ -44,9 +46,6 @@ EVENTS: dict[str, str] = {
     **{kind: kind for kind in NOTES},  # what protocols report
 }
 """Maps each event name in a scenario to its kind in `sim.engine.recorder`."""
-
-ClassName = Annotated[str, Field(pattern=r"^[a-z][a-z0-9_]*$")]
-"""The name of a record or message class in snake case, such as request_vote for RequestVote."""
 
 _WITH_RECORD = ("saving", "saved")
 _MAY_LAST = ("leader_elected", "leader_serves")
@@ -166,35 +165,39 @@ class Trigger(Model):
     )
 
     @model_validator(mode="after")
-    def _keys_fit_the_event(self) -> Self:
-        errors: list[tuple[tuple[str, ...], str]] = []
-        if self.event not in EVENTS:
-            errors.append((("event",), f"unknown event '{self.event}'{nearest(self.event, EVENTS)}"))
-        if self.record is not None and self.event not in _WITH_RECORD:
-            errors.append(
-                (("record",), f"`record` applies only to {' and '.join(_WITH_RECORD)}, not to {self.event}")
-            )
-        if self.message is not None and self.event != "received":
-            errors.append(
-                (("message",), f"`message` applies only to the event received, not to {self.event}")
-            )
-        if self.request is not None and self.event != REQUEST_SENT:
-            errors.append(
-                (("request",), f"`request` applies only to the event {REQUEST_SENT}, not to {self.event}")
-            )
-        if self.term is not None and self.event in _WITHOUT_TERM:
-            errors.append((("term",), f"the event {self.event} has no term"))
-        if self.lasting is not None and self.event not in _MAY_LAST:
-            text = f"only {' and '.join(_MAY_LAST)} accept `lasting`, not {self.event}"
-            errors.append((("lasting",), text))
-        if errors:
-            raise validation_error(errors)
+    def _check_keys(self, info: ValidationInfo[Context]) -> Self:
+        raise_all(Mistake(text).at(key) for key, text in self._find_misfits())
+        raise_all(self._find_obstacles(info.context))
         return self
 
-    @property
-    def classes(self) -> dict[tuple[str, ...], str]:
-        """The message or record class that the trigger names, by the path of its key."""
-        return {(key,): name for key in ("record", "message") if (name := getattr(self, key))}
+    def _find_obstacles(self, context: Context) -> Iterator[Mistake]:
+        """Yield a mistake for each reason why the scenario's protocol can never have this event."""
+        spec = context.protocol
+        if spec is None or spec.is_hosted:  # the classes of a program are loaded in another process
+            return
+        if self.event == REQUEST_SENT:
+            yield Mistake(
+                "this event exists only when you test your own service; for the messages of "
+                f"{context.protocol_name}, use `received`"
+            ).at("event")
+        yield from find_unknown_class("record", self.record)
+        yield from find_unknown_class("message", self.message)
+
+    def _find_misfits(self) -> Iterator[tuple[str, str]]:
+        """Yield each key that does not fit the event, with the reason."""
+        event = self.event
+        if event not in EVENTS:
+            yield "event", f"unknown event '{event}'{nearest(event, EVENTS)}"
+        if self.record is not None and event not in _WITH_RECORD:
+            yield "record", f"`record` applies only to {' and '.join(_WITH_RECORD)}, not to {event}"
+        if self.message is not None and event != "received":
+            yield "message", f"`message` applies only to the event received, not to {event}"
+        if self.request is not None and event != REQUEST_SENT:
+            yield "request", f"`request` applies only to the event {REQUEST_SENT}, not to {event}"
+        if self.term is not None and event in _WITHOUT_TERM:
+            yield "term", f"the event {event} has no term"
+        if self.lasting is not None and event not in _MAY_LAST:
+            yield "lasting", f"only {' and '.join(_MAY_LAST)} accept `lasting`, not {event}"
 
     # At run time --------------------------------------------------------------------------------
 

@@ -1,10 +1,9 @@
 """The scenario format: validation of a YAML document into a `Scenario`, and the shipped scenarios.
 
 `model` defines the top-level keys, and `components`, `hardware` and `expectations` define the blocks below
-them, as does `names` for the names and machines of nodes. `validation` checks the blocks against the
-protocol, and `notices` points out settings with little effect. `loading` applies overrides and reports every
-error with its line and column. The engine reads only the attributes of a validated `Scenario`, which are
-immutable.
+them, as does `names` for the names and machines of nodes. `notices` points out settings with little effect.
+`loading` applies overrides and reports every error with its line and column. The engine reads only the
+attributes of a validated `Scenario`, which are immutable.
 """
 
 from __future__ import annotations

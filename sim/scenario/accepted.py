@@ -5,8 +5,8 @@ from __future__ import annotations
 from typing import Annotated
 
 from sim import accuracy
-from sim.syntax.base import Context, collect_errors, nearest
-from sim.syntax.corrections import OtherForm
+from sim.syntax.base import Context, nearest
+from sim.syntax.mistakes import OtherForm, collect_errors
 from sim.syntax.quantities import Syntax, describe
 
 _REMOVED = ("datagram-replication", "no-back-off", "no-fencing-token", "no-snapshot")

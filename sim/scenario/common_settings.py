@@ -8,7 +8,8 @@ from typing import Any
 
 from protocols.api import ProtocolSpec, find_main_timer, read_timeout_ns, timer_fields
 from sim.syntax import quantities
-from sim.syntax.base import RefusedValue, list_required_fields
+from sim.syntax.base import list_required_fields
+from sim.syntax.mistakes import RefusedValue
 
 FULL_PATHS = {
     "timeout": "protocol.timeout",

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Container, Iterable, Mapping
+from collections.abc import Callable, Container, Iterable, Iterator, Mapping
 from dataclasses import Field, dataclass, fields, replace
 from typing import Annotated, Any, Literal, TypeVar
 
@@ -18,20 +18,20 @@ from protocols.api import (
 )
 from sim.scenario.common_settings import apply_timeout, derives_timers
 from sim.syntax import quantities
-from sim.syntax.base import (
-    Context,
-    Names,
-    RefusedValue,
-    collect_errors,
-    keep_same_release,
-    list_required_fields,
-    nearest,
-    read_fields,
-    validation_error,
-)
-from sim.syntax.corrections import BadKey, OtherForm, WrongKey, WrongValue, suggest_value
+from sim.syntax.base import Context, Names, keep_same_release, list_required_fields, nearest, read_fields
 from sim.syntax.csv_tables import read_data_file
 from sim.syntax.distributions import check_guessed_range
+from sim.syntax.mistakes import (
+    BadKey,
+    Mistake,
+    OtherForm,
+    RefusedValue,
+    WrongKey,
+    WrongValue,
+    collect_errors,
+    raise_all,
+    suggest_value,
+)
 from sim.syntax.quantities import Syntax, build_mapping_schema, describe
 from sim.syntax.trust import Trust
 from sim.workloads import registry as workloads
@@ -148,6 +148,7 @@ def _read_protocol(written: object, context: Context) -> ProtocolBlock:
     resources = own.resources(None, component.spec) if own else ()
     context.names = Names(Group(contenders, servers, resources=resources), None if has_regions else ())
     context.protocol = component.spec
+    context.protocol_name = component.name
     context.parameters = component.parameters
     return component
 
@@ -213,13 +214,13 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
             _reject_timeout_range(parameters, timeout)
             parameters = apply_timeout(spec, parameters, timeout, parameter_values, preset_values)
 
-    _check_effects(parameters, parameter_values)
-    _check_intervals(parameters, context.duration_ns)
+    raise_all(_find_ignored_settings(parameters, parameter_values))
+    raise_all(_find_short_intervals(parameters, context.duration_ns or 0))
     broken = _list_broken_rules(spec, parameters)
     if broken and not unsafe:
         _suggest_timeout(spec, parameters, written, preset_values, broken[0])
-        error = RefusedValue if "timeout" in options else ValueError
-        raise validation_error(((), error(_mention_unsafe(rule))) for rule in broken)
+        mistake = RefusedValue if "timeout" in options else Mistake
+        raise_all(mistake(_mention_unsafe(rule)) for rule in broken)
     return cls(written["name"], parameters, unsafe, broken, options.get("preset", ""))
 
 
@@ -248,16 +249,14 @@ def _list_broken_rules(spec: Spec, parameters: Any) -> tuple[str, ...]:
     if getattr(parameters, "unsafe", False):
         parameters = replace(parameters, unsafe=False)
     messages = tuple(spec.check(parameters))
-    invalid = [message for message in messages if isinstance(message, Invalid)]
-    if invalid:
-        raise validation_error(((), message) for message in invalid)
+    raise_all(Mistake(message) for message in messages if isinstance(message, Invalid))
     return messages
 
 
 def _check_name_key(written: Mapping[str, object]) -> None:
     for key in ("type", "kind"):
         if key in written and "name" not in written:
-            raise validation_error([((key,), WrongKey(f"unknown key '{key}'; did you mean 'name'?", "name"))])
+            raise WrongKey(f"unknown key '{key}'; did you mean 'name'?", "name").at(key)
 
 
 def _suggest_timeout(
@@ -312,19 +311,16 @@ def _check_modelled(spec: ProtocolSpec, unknown: Mapping[str, object]) -> None:
                     _check_product(spec, unknown[key])
 
 
-def _check_effects(parameters: Any, written: Container[str]) -> None:
-    """Reject settings that would be ignored. `unsafe: true` does not allow them.
+def _find_ignored_settings(parameters: Any, written: Container[str]) -> Iterator[Mistake]:
+    """Yield a mistake for each setting that would be ignored. `unsafe: true` does not allow them.
 
     Switching off a feature that is off anyway is allowed, because the run then does what the scenario says.
     """
     effective = effective_fields(parameters)
-    with collect_errors() as at:
-        for field in fields(parameters):
-            is_off = getattr(parameters, field.name) in (0, (0, 0)) and field.default in (0, (0, 0))
-            if field.name not in written or field in effective or is_off:
-                continue
-            with at(field.name):
-                raise ValueError(_explain_no_effect(field, effective))
+    for field in fields(parameters):
+        is_off = getattr(parameters, field.name) in (0, (0, 0)) and field.default in (0, (0, 0))
+        if field.name in written and field not in effective and not is_off:
+            yield Mistake(_explain_no_effect(field, effective)).at(field.name)
 
 
 def _explain_no_effect(field: Field[Any], effective: Iterable[Field[Any]]) -> str:
@@ -354,15 +350,13 @@ def list_intervals(parameters: Any) -> dict[str, int]:
     return intervals
 
 
-def _check_intervals(parameters: Any, duration_ns: int | None) -> None:
-    """Reject intervals so short, relative to the duration of the run, that it would never finish."""
-    with collect_errors() as at:
-        for name, interval_ns in list_intervals(parameters).items():
-            if duration_ns and duration_ns // interval_ns > INTERVALS_MAX:
-                with at(name):
-                    run = quantities.write_duration(duration_ns)
-                    interval = quantities.write_duration(interval_ns)
-                    raise ValueError(f"found {interval}, more than {INTERVALS_MAX} times in the run of {run}")
+def _find_short_intervals(parameters: Any, duration_ns: int) -> Iterator[Mistake]:
+    """Yield a mistake for each interval so short that the run would never finish."""
+    for name, interval_ns in list_intervals(parameters).items():
+        if duration_ns // interval_ns > INTERVALS_MAX:
+            run = quantities.write_duration(duration_ns)
+            interval = quantities.write_duration(interval_ns)
+            yield Mistake(f"found {interval}, more than {INTERVALS_MAX} times in the run of {run}").at(name)
 
 
 def _check_product(spec: ProtocolSpec, preset: object) -> None:

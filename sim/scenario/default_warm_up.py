@@ -10,7 +10,7 @@ from __future__ import annotations
 from collections.abc import Iterator
 from typing import Literal, NamedTuple
 
-from sim.errors import Problem, ScenarioError
+from sim.errors import ScenarioError
 from sim.scenario.model import Scenario
 from sim.syntax.yaml_document import Document, Path
 
@@ -42,13 +42,11 @@ def choose_default_warm_up(scenario: Scenario, document: Document) -> int | Lite
     if ambiguity is None:
         return "auto"
 
-    place = document.place(ambiguity.path)
     message = (
         f"a scenario with faults and {ambiguity.name} must state its `warm_up`, because it may or may not "
         f"be about the first election. {_CHOICES}"
     )
-    path = ".".join(map(str, ambiguity.path))
-    raise ScenarioError([Problem(place.source or document.name, place.line, place.column, path, message)])
+    raise ScenarioError([document.report(ambiguity.path, message)])
 
 
 def _find_ambiguities(scenario: Scenario) -> Iterator[_Ambiguity]:

@@ -14,8 +14,8 @@ from protocols.registry import BUILT_IN
 from sim.invariants import PROPERTIES
 from sim.invariants.registry import OF_LIVENESS, OF_LOGS, OF_OWN_WRITES, OPT_IN
 from sim.syntax import quantities
-from sim.syntax.base import Context, collect_errors, nearest
-from sim.syntax.corrections import BadKey, OtherForm, WrongKey, suggest_value
+from sim.syntax.base import Context, nearest
+from sim.syntax.mistakes import BadKey, OtherForm, WrongKey, collect_errors, suggest_value
 from sim.syntax.quantities import Syntax, describe
 from sim.syntax.vocabulary import find_meant
 from sim.trace.expectation import (

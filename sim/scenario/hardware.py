@@ -22,9 +22,9 @@ from sim.syntax.base import (
     RateBound,
     RateError,
     either,
-    validation_error,
 )
 from sim.syntax.distributions import DurationDistribution, OffsetDistribution
+from sim.syntax.mistakes import Mistake
 from sim.syntax.quantities import Quantity, Syntax
 from sim.syntax.selectors import read_per_node
 
@@ -132,7 +132,7 @@ class DriftModel(Model):
             raise ValueError("expected either random_walk or piecewise")
         times = [piece.at_ns for piece in self.piecewise]
         if times != sorted(times):
-            raise validation_error([(("piecewise",), "found times out of order, expected them ascending")])
+            raise Mistake("found times out of order, expected them ascending").at("piecewise")
         return self
 
 
@@ -192,7 +192,7 @@ class Clocks(Model):
                 "drift_model; remove drift_model, or give it a starting rate with `drift: "
                 f"{{all: {self._as_written()['drift']}}}`"
             )
-            raise validation_error([(("drift",), text)])
+            raise Mistake(text).at("drift")
         return self
 
 

@@ -4,19 +4,19 @@ from __future__ import annotations
 
 import os
 import re
-from collections.abc import Collection, Mapping, Sequence
+from collections.abc import Collection, Iterator, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import Field, fields
 from functools import cache
 from pathlib import Path as FilePath
 from typing import Any, TypeVar
 
-from pydantic import TypeAdapter, ValidationError
+from pydantic import TypeAdapter
 
 from protocols import registry as protocols
 from protocols.api import ProtocolSpec, find_main_timer, timer_fields
 from protocols.registry import BUILT_IN, SERVER_ELECTIONS
-from sim.errors import Problem, ScenarioError, UserError
+from sim.errors import Problem, ScenarioError, UserError, reject_input
 from sim.interface import Argument
 from sim.scenario.common_settings import FULL_PATHS, derives_timers, expand_path, translate_nodes
 from sim.scenario.components import find_protocol, list_keys
@@ -26,18 +26,9 @@ from sim.scenario.expectations import key_by_metric
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.syntax import yaml_document as documents
-from sim.syntax.base import (
-    Context,
-    Model,
-    RefusedValue,
-    collect_errors,
-    keys_of,
-    nearest,
-    validate_arguments,
-    validate_document,
-)
-from sim.syntax.corrections import BadKey, Mistake, WrongKey
+from sim.syntax.base import Context, Model, keys_of, nearest, validate_arguments, validate_document
 from sim.syntax.links import Network
+from sim.syntax.mistakes import BadKey, Mistake, WrongKey, collect_errors, list_mistakes, raise_all
 from sim.syntax.python_values import FloatOverride, remember_if_passed
 from sim.syntax.quantities import describe, split_range, to_integer
 from sim.syntax.trust import Trust
@@ -58,15 +49,15 @@ def read_document(path: str | FilePath, trust: Trust, kind: FileKind = FileKind.
     """Read and parse a scenario or a step file, or raise ScenarioError."""
     name = str(path)
     if not name.isprintable():  # the name appears in every error message
-        raise ScenarioError([Problem(ascii(name), 1, 1, "", "cannot be read: its name is not printable")])
+        raise reject_input(ascii(name), "cannot be read: its name is not printable")
     try:
         file = trust.file(FilePath(path).name)
         data = read_file(file, documents.SIZE_MAX)
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
-        raise ScenarioError([Problem(name, 1, 1, "", f"cannot be read: {reason}")]) from None
+        raise reject_input(name, f"cannot be read: {reason}") from None
     if wrong := mismatch(file, kind):
-        raise ScenarioError([Problem(name, 1, 1, "", wrong)])
+        raise reject_input(name, wrong)
     return documents.parse(documents.decode(data, name), name)
 
 
@@ -84,8 +75,7 @@ def build(
     `metrics` are the metrics that `expect:` and `preconditions:` may name.
     """
     if "steps" in document.values and "duration" not in document.values:
-        text = "is a list of steps, not a scenario; use leadersim.replay"
-        raise ScenarioError([Problem(document.name, 1, 1, "", text)])
+        raise reject_input(document.name, "is a list of steps, not a scenario; use leadersim.replay")
     if "name" not in document.values:
         document.values = {"name": _derive_name(document.name), **document.values}
     _expand_shorthand(document)
@@ -148,20 +138,12 @@ def _apply_overrides(context: Context, overrides: Sequence[str]) -> None:
 
 
 def _validate(cls: type[M], context: Context) -> M:
-    document = context.document
-
-    def validate_values(values: object) -> M:
-        _expand_shorthand(document)  # a correction may have renamed a block
-        _check_top_level(document.values, keys_of(cls))
+    def validate_values(values: Mapping[str, object], context: Context) -> M:
+        _expand_shorthand(context.document)  # a correction may have renamed a block
+        raise_all(_find_misplaced_keys(values, keys_of(cls)))
         return cls.model_validate(values, context=context)
 
-    result = validate_document(context, validate_values)
-    if isinstance(result, list):
-        problems = [*document.problems, *(_place_mistake(mistake, document) for mistake in result)]
-        raise ScenarioError(list(dict.fromkeys(problems)))
-    if document.problems:
-        raise ScenarioError(document.problems)
-    return result
+    return validate_document(context, validate_values)
 
 
 def check_block(key: str, document: Document, metrics: Mapping[str, MetricInfo]) -> None:
@@ -189,47 +171,27 @@ def _expand_shorthand(document: Document) -> None:
         document.values["expect"] = key_by_metric(document.values["expect"])
 
 
-def _place_mistake(mistake: Mistake, document: Document) -> Problem:
-    """Return a mistake with its position in the file or on the command line."""
-    place = document.place(mistake.path)
-    line, column = (place.line, place.column) if mistake.is_at_key else (place.value_line, place.value_column)
-    is_in_text = bool(document.places) and not place.source
-    return Problem(
-        place.source or document.name,
-        line,
-        column,
-        ".".join(map(str, mistake.path)),
-        str(mistake.reason),
-        is_refusal=isinstance(mistake.reason, RefusedValue),
-        corrected_line=mistake.corrected_line if is_in_text else "",
-    )
-
-
-def _check_top_level(values: Mapping[str, object], known: Collection[str]) -> None:
-    """Reject the top-level keys that belong in a block, or on the command line."""
+def _find_misplaced_keys(values: Mapping[str, object], known: Collection[str]) -> Iterator[Mistake]:
+    """Yield a mistake for each top-level key that belongs in a block, or on the command line."""
     # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
     blocks = set(known) - {"nodes"}
-    with collect_errors() as at:
-        for key, value in values.items():
-            is_node_count = key == "nodes" and type(value) is int
-            if (key in known and not is_node_count) or blocks.intersection(find_synonyms(key)):
-                continue
-            with at(key):
-                if key in ("seeds", "runs", "trials", "iterations", "repeat", "test_count"):
-                    count = value if type(value) is int else 20
-                    raise WrongKey(f"a scenario describes one run; remove this key, and pass --seeds {count}")
-                if key == "protocols":
-                    raise WrongKey(
-                        "a scenario has one `protocol`; remove this key, and pass several as in "
-                        "`leadersim compare FILE --protocol raft,lease`"
-                    )
-                if reason := _explain_unmodelled(key, values):
-                    raise BadKey(f"unknown key '{key}'; {reason}")
-                if nested := _find_nested_key(key, values):
-                    raise WrongKey(
-                        f"this key does not belong at the top level; did you mean '{nested}'?",
-                        *nested.split("."),
-                    )
+    for key, value in values.items():
+        is_node_count = key == "nodes" and type(value) is int
+        if (key in known and not is_node_count) or blocks.intersection(find_synonyms(key)):
+            continue
+        if key in ("seeds", "runs", "trials", "iterations", "repeat", "test_count"):
+            count = value if type(value) is int else 20
+            yield WrongKey(f"a scenario describes one run; remove this key, and pass --seeds {count}").at(key)
+        elif key == "protocols":
+            yield WrongKey(
+                "a scenario has one `protocol`; remove this key, and pass several as in "
+                "`leadersim compare FILE --protocol raft,lease`"
+            ).at(key)
+        elif reason := _explain_unmodelled(key, values):
+            yield BadKey(f"unknown key '{key}'; {reason}").at(key)
+        elif nested := _find_nested_key(key, values):
+            text = f"this key does not belong at the top level; did you mean '{nested}'?"
+            yield WrongKey(text, *nested.split(".")).at(key)
 
 
 def _explain_unmodelled(key: str, values: Mapping[str, object]) -> str:
@@ -365,7 +327,7 @@ def _override(document: Document, argument: str) -> None:
     column = 1 + len(f"{dotted}=")
     path = parse_path(argument)
     if not equals or "" in path:
-        raise ScenarioError([Problem(shown, 1, 1, "", "expected path=value, such as seed=7")])
+        raise reject_input(shown, "expected path=value, such as seed=7")
     value = Document(shown, {}, {path: SourcePosition(1, 1, 1, 1)})
     # A condition such as `>= 1` is not YAML.
     is_condition = re.match(r"\s*([<>]|[!=]=)", written)
@@ -376,11 +338,9 @@ def _override(document: Document, argument: str) -> None:
         parsed = argument.value
     try:
         document.values = _replace_at(document.values, path, parsed)
-    except ValidationError as error:
-        (detail,) = error.errors()
-        raise ScenarioError(
-            [Problem(shown, 1, 1, ".".join(map(str, detail["loc"])), detail["msg"])]
-        ) from None
+    except ValueError as error:
+        (mistake,) = list_mistakes(error)
+        raise ScenarioError([value.report(mistake.path, str(mistake))]) from None
     # Errors in the new value must point at the argument, and no longer at the file.
     document.refused = {at for at in document.refused if at[: len(path)] != path}
     document.places = {at: place for at, place in document.places.items() if at[: len(path)] != path}

@@ -14,7 +14,6 @@ from protocols.api import find_main_timer, read_timeout_ns
 from sim.errors import UserError
 from sim.faults import Fault, FaultField, check_occurrences, conflicts
 from sim.faults.triggers import Trigger
-from sim.scenario import validation
 from sim.scenario.accepted import Accepted
 from sim.scenario.common_settings import derives_timers
 from sim.scenario.components import Protocol, Workload
@@ -22,9 +21,9 @@ from sim.scenario.expectations import Expect, Preconditions, build_expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
 from sim.scenario.notices import list_network_notices, list_timer_notices, list_workload_notices
-from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound, validation_error
-from sim.syntax.corrections import WrongKey
+from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.syntax.links import Network
+from sim.syntax.mistakes import Mistake, WrongKey
 from sim.syntax.python_values import PassedSpec
 from sim.syntax.quantities import write_duration
 from sim.syntax.selectors import TriggerTargets
@@ -78,7 +77,7 @@ class Liveness(Model):
     def _check_one_aim(self) -> Self:
         if self.each_must_lead and self.steady_ns is not None:
             text = "`steady` expects a stable leader, but `each_must_lead` kills every leader; use only one"
-            raise validation_error([(("steady",), text)])
+            raise Mistake(text).at("steady")
         return self
 
 
@@ -384,26 +383,6 @@ class Scenario(Model):
     def _check_faults(cls, value: tuple[Fault, ...], info: ValidationInfo[Context]) -> tuple[Fault, ...]:
         check_occurrences(value, info.context)
         conflicts.check(value, info.context)
-        if (protocol := info.data.get("protocol")) is not None:
-            validation.check_admin_commands(value, protocol, info.context)
-            validation.check_connection_resets(value, protocol, info.context)
-            validation.check_wipes(value, protocol, info.context)
-            validation.check_lock_deletions(value, protocol, info.context)
-            validation.check_requests(value, protocol)
-            validation.check_daemons(value, protocol, info.context)
-            class_names: dict[tuple[str | int, ...], str] = {
-                (index, *keys): name
-                for index, fault in enumerate(value)
-                for keys, name in fault.classes.items()
-            }
-            validation.check_class_names(class_names.items(), protocol.spec)
-        return value
-
-    @field_validator("stop_when")
-    @classmethod
-    def _check_stop_trigger(cls, value: Trigger | None, info: ValidationInfo[Context]) -> Trigger | None:
-        if value is not None and (protocol := info.data.get("protocol")) is not None:
-            validation.check_class_names(value.classes.items(), protocol.spec)
         return value
 
     @property

@@ -6,8 +6,8 @@ from collections.abc import Mapping
 from typing import Annotated
 
 from sim.syntax import distributions
-from sim.syntax.base import Context, Names, collect_errors
-from sim.syntax.corrections import BadKey
+from sim.syntax.base import Context, Names
+from sim.syntax.mistakes import BadKey, collect_errors
 from sim.syntax.quantities import Syntax, describe
 from sim.syntax.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, Nodes, describe_nodes, find_default_name
 

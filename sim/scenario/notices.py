@@ -25,6 +25,8 @@ def list_network_notices(network: Network, faults: tuple[Fault, ...]) -> Iterato
             "`latency` does not apply within or between regions, because the matrix in `network.regions` "
             "sets those latencies"
         )
+    if network.jitter and network.regions:
+        yield "`jitter` does not apply within or between regions; use `network.regions.jitter` there"
     if network.latency is not None and any(link.latency is not None for link in network.links):
         yield "`latency` does not apply to links that have their own latency in `network.links`"
     if not network.regions:

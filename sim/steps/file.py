@@ -22,8 +22,8 @@ from sim.syntax.base import (
     RateError,
     SignedDuration,
     nearest,
-    validation_error,
 )
+from sim.syntax.mistakes import Mistake
 from sim.syntax.quantities import write_duration
 
 _ACTIONS: tuple[Action, ...] = (
@@ -163,9 +163,9 @@ class StepFile(Model):
         if self.setup.drifts_too_much:
             ppm = strictest_assumptions(self.setup.spec, self.setup.parameters).clock_rate_ppm
             text = f"with these settings, {self.protocol.name} assumes a drift of at most {ppm}ppm"
-            raise validation_error([(("drift",), text)])
+            raise Mistake(text).at("drift")
         if max(self.prevented, default=0) > len(self.steps):
-            raise validation_error([(("prevented",), f"there is no step {max(self.prevented)}")])
+            raise Mistake(f"there is no step {max(self.prevented)}").at("prevented")
         return self
 
     @property

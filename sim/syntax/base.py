@@ -1,8 +1,7 @@
-"""The base class of scenario blocks, and the collection and wording of validation errors.
+"""The base class of scenario blocks, the validation of a document, and the wording of its errors.
 
 Each block is one strict, frozen pydantic model, which both defines the syntax and is read by the engine. A
-validator raises ValueError for a single error, and uses `collect_errors` or `validation_error` to report
-several, each with its path.
+validator reports what is wrong as `sim.syntax.mistakes` describes.
 """
 
 from __future__ import annotations
@@ -11,9 +10,8 @@ import difflib
 import keyword
 import re
 from collections.abc import Callable, Collection, Iterable, Iterator, Mapping, Sequence
-from contextlib import AbstractContextManager, contextmanager
 from dataclasses import MISSING, Field, dataclass, field, fields, replace
-from functools import cache, partial
+from functools import cache
 from typing import Annotated, Any, Generic, NamedTuple, Self, TypeVar
 
 from pydantic import (
@@ -27,13 +25,21 @@ from pydantic import (
 )
 from pydantic.fields import FieldInfo
 from pydantic.functional_validators import ModelWrapValidatorHandler
-from pydantic_core import CoreSchema, ErrorDetails, InitErrorDetails, PydanticCustomError, core_schema
+from pydantic_core import CoreSchema, ErrorDetails, core_schema
 
 from protocols.api import Group, ProtocolSpec
-from sim.errors import Problem, ScenarioError
+from sim.errors import Problem, ScenarioError, reject_input
 from sim.syntax import quantities
-from sim.syntax.corrections import BadKey, Corrector, Mistake, Reason, WrongKey
-from sim.syntax.corrections import ErrorAt as ErrorAt
+from sim.syntax.mistakes import (
+    BadKey,
+    Corrector,
+    Mistake,
+    WrongKey,
+    collect_errors,
+    list_mistakes,
+    raise_all,
+    unpack,
+)
 from sim.syntax.python_values import add_units, list_floats, of_mapping, replace_floats
 from sim.syntax.quantities import SHARED as SHARED
 from sim.syntax.quantities import describe
@@ -84,6 +90,7 @@ class Context:
     metrics: Mapping[str, MetricInfo]
     names: Names | None = None
     protocol: ProtocolSpec | None = None
+    protocol_name: str = ""  # as the scenario writes it, such as `mine:SPEC`
     parameters: object = None  # those of the protocol
     duration_ns: int | None = None
     heal_at_ns: int | None = None
@@ -136,16 +143,15 @@ class Model(BaseModel):
         if isinstance(data, Mapping):
             empty = [key for key, value in data.items() if value is None]
         message = "found nothing after this key; give it a value or leave it out"
-        errors: list[ErrorAt] = [((key,), BadKey(message)) for key in empty]
+        mistakes: list[Mistake] = [BadKey(message).at(key) for key in empty]
         try:
             valid = handler(data)
         except ValidationError as error:
-            for path, reason in _reword_details(cls, error):
-                is_reported = path and path[0] in empty
+            for mistake in _reword_details(cls, error):
+                is_reported = mistake.path and mistake.path[0] in empty
                 if not is_reported:
-                    errors.append((path, reason))
-        if errors:
-            raise validation_error(errors)
+                    mistakes.append(mistake)
+        raise_all(mistakes)
         if isinstance(data, Mapping):
             vars(valid)["_written"] = data  # a private attribute would take part in comparisons
         return valid
@@ -156,25 +162,23 @@ def keys_of(model: type[Model]) -> dict[str, FieldInfo]:
     return {info.alias or name: info for name, info in model.model_fields.items()}
 
 
-def _reword_details(model: type[Model], error: ValidationError) -> list[ErrorAt]:
+def _reword_details(model: type[Model], error: ValidationError) -> Iterator[Mistake]:
     details = error.errors(include_url=False)
     # pydantic does not count invalid items, so it would also report their list as too short.
     parents = {detail["loc"][:length] for detail in details for length in range(len(detail["loc"]))}
-    return [
-        (detail["loc"], _word_error(model, detail))
-        for detail in details
-        if detail["type"] != "too_short" or detail["loc"] not in parents
-    ]
+    for detail in details:
+        if detail["type"] == "value_error":
+            yield from unpack(detail)
+        elif detail["type"] != "too_short" or detail["loc"] not in parents:
+            yield _word_error(model, detail).at(*detail["loc"])
 
 
-def _word_error(model: type[Model], detail: ErrorDetails) -> Reason:
+def _word_error(model: type[Model], detail: ErrorDetails) -> Mistake:
     kind = detail["type"]
     location = detail["loc"]
     fields_by_key = keys_of(model)
-    if kind in (_WORDED, "value_error"):
-        return get_reason(detail)
     if kind == "missing":
-        return "this key is missing"
+        return Mistake("this key is missing")
     if kind == "extra_forbidden":
         return reject_key(str(location[-1]), fields_by_key)
     if kind == "too_short":
@@ -185,7 +189,7 @@ def _word_error(model: type[Model], detail: ErrorDetails) -> Reason:
         expected = _EXPECTED[kind]
     else:
         expected = detail["msg"].removeprefix("Input should be ").replace("True", "true")
-    return f"found {describe(detail['input'])}, expected {expected}"
+    return Mistake(f"found {describe(detail['input'])}, expected {expected}")
 
 
 # The expected value in words, by pydantic's error type.
@@ -214,45 +218,47 @@ def read_arguments(
     values = dict(fixed or {})
     if args:
         text = f"found {describe(args[0])} without a name, expected arguments of the form key=value"
-        raise ScenarioError([Problem(name, 1, 1, "", text)])
+        raise reject_input(name, text)
     for argument, value in keys.items():
         key = argument[:-1] if argument.endswith("_") and keyword.iskeyword(argument[:-1]) else argument
         if value is not None and key in values:
-            raise ScenarioError([Problem(name, 1, 1, argument, f"this is already {describe(values[key])}")])
+            raise reject_input(name, f"this is already {describe(values[key])}", argument)
         if value is not None:
             values[key] = value
     return of_mapping(values, name)
 
 
-def validate_document(context: Context, validate: Callable[[object], T]) -> T | list[Mistake]:
-    """Return `validate(values)` for the document of a context, or else all its mistakes.
+def validate_document(context: Context, validate: Callable[..., T]) -> T:
+    """Return `validate(values, context=context)` for the document of a context, or raise ScenarioError.
 
     The document is corrected and validated again for as long as some error knows what was meant. It is also
     validated again once the floats from Python have their units, so that the result holds only text.
     """
     document = context.document
     corrector = Corrector(document)
-    errors: list[ErrorAt] = []
     initial = replace(context, notices=[*context.notices], left_out=[*context.left_out])
     for remaining in reversed(range(_VALIDATIONS_MAX)):
-        errors.clear()
         floats = list_floats(document.values)
-        with _collect_into(errors):
-            valid = validate(document.values)
-            if not floats:
-                return corrector.list_mistakes(()) or valid
-        if not remaining:
+        try:
+            valid = validate(document.values, context=context)
+            mistakes = []
+        except ValueError as error:
+            mistakes = list_mistakes(error)
+        if not remaining or not (mistakes or floats):
             break
         if any(number.written is not None for number in floats):
             document.values = add_units(document.values)
-        elif not errors:  # the floats that are left are plain numbers, such as ratios
+        elif not mistakes:  # the floats that are left are plain numbers, such as ratios
             document.values = replace_floats(document.values, float)
-        elif not corrector.correct(errors):
+        elif not corrector.correct(mistakes):
             break
         for declared in fields(Context):  # forget what the validators have recorded
             value = getattr(initial, declared.name)
             setattr(context, declared.name, [*value] if isinstance(value, list) else value)
-    return corrector.list_mistakes(errors)
+    problems = [*document.problems, *corrector.list_problems(mistakes)]
+    if problems or mistakes:
+        raise ScenarioError(list(dict.fromkeys(problems)))
+    return valid
 
 
 def validate_arguments(
@@ -263,80 +269,21 @@ def validate_arguments(
     The checks that depend on other blocks, such as those of node names, are left to the scenario.
     """
     context = Context(document, Trust(None, True), metrics, is_start_known=False)
-    result = validate_document(context, partial(validate, context=context))
-    problems = list(document.problems)
-    for mistake in result if isinstance(result, list) else ():
-        text = str(mistake.reason)
-        steps = [str(step) for step in mistake.path]
-        if len(steps) == 1:  # name the argument, not the key
-            if keyword.iskeyword(steps[0]):
-                steps[0] += "_"
-            text = re.sub(r"mean '(for|from)'", r"mean '\1_'", text)
-        problems.append(Problem(document.name, 1, 1, ".".join(steps), text))
-    if problems or isinstance(result, list):
-        raise ScenarioError(problems)
-    return result
-
-
-# Errors -----------------------------------------------------------------------------------------
-
-
-class RefusedValue(ValueError):
-    """A well-formed value that this protocol cannot have, although another protocol might."""
-
-
-_WORDED = "scenario"  # the pydantic error type of messages that are already worded
-
-
-def validation_error(errors: Iterable[tuple[Sequence[str | int], Reason]]) -> ValidationError:
-    """Return one ValidationError for several (path, reason) pairs, relative to the validated value."""
-    return ValidationError.from_exception_data(
-        _WORDED,
-        [
-            InitErrorDetails(
-                type=PydanticCustomError(_WORDED, "{error}", {"error": reason}), loc=tuple(path), input=None
-            )
-            for path, reason in errors
-        ],
-    )
-
-
-def get_reason(detail: ErrorDetails) -> Reason:
-    """Return the reason that a validator gave for an error, or else pydantic's message."""
-    reason: Reason = detail["ctx"]["error"] if detail["type"] in (_WORDED, "value_error") else detail["msg"]
-    return reason
-
-
-@contextmanager
-def collect_errors() -> Iterator[Callable[..., AbstractContextManager[None]]]:
-    """Collect the errors of each `with at(*path)` inside the block, and raise them together at its end.
-
-    >>> try:
-    ...     with collect_errors() as at:
-    ...         for key, value in {"a": "5", "b": "5s", "c": "soon"}.items():
-    ...             with at(key):
-    ...                 _ = quantities.duration(value)
-    ... except ValidationError as error:
-    ...     print([detail["loc"] for detail in error.errors()])
-    [('a',), ('c',)]
-    """
-    errors: list[ErrorAt] = []
-    yield partial(_collect_into, errors)
-    if errors:
-        raise validation_error(errors)
-
-
-@contextmanager
-def _collect_into(errors: list[ErrorAt], *path: str | int) -> Iterator[None]:
-    """Suppress a ValueError of the block, and add it to `errors` under `path`."""
     try:
-        yield
-    except ValidationError as error:
-        errors.extend(
-            ((*path, *detail["loc"]), get_reason(detail)) for detail in error.errors(include_url=False)
-        )
-    except ValueError as error:
-        errors.append((path, error))
+        return validate_document(context, validate)
+    except ScenarioError as error:
+        raise ScenarioError([_name_argument(problem) for problem in error.problems]) from None
+
+
+def _name_argument(problem: Problem) -> Problem:
+    """Return a problem with the argument `for_` or `from_` in the place of its key."""
+    if not problem.path.isidentifier():
+        return problem
+    path = f"{problem.path}_" if keyword.iskeyword(problem.path) else problem.path
+    return replace(problem, path=path, message=re.sub(r"mean '(for|from)'", r"mean '\1_'", problem.message))
+
+
+# Suggestions ------------------------------------------------------------------------------------
 
 
 def reject_key(key: str, known: Collection[str], what: str = "key") -> BadKey:

@@ -19,9 +19,9 @@ from sim.rng.distributions import (
     Uniform,
 )
 from sim.syntax import histograms, quantities
-from sim.syntax.base import Context, collect_errors, list_required_fields, read_fields, reject_key
-from sim.syntax.corrections import Correction, OtherForm, suggest_value
+from sim.syntax.base import Context, list_required_fields, read_fields, reject_key
 from sim.syntax.csv_tables import read_column
+from sim.syntax.mistakes import OtherForm, collect_errors, suggest_value
 from sim.syntax.python_values import list_floats
 from sim.syntax.quantities import (
     Quantity,
@@ -80,7 +80,7 @@ def _read_constant(value: object, unit: Quantity[int]) -> Distribution:
         raise OtherForm(value, {"uniform": ends})
     try:
         return Constant(unit(value))
-    except Correction:
+    except OtherForm:
         raise
     except ValueError as error:
         if isinstance(value, tuple) and list_floats(value):

@@ -20,14 +20,12 @@ from sim.syntax.base import (
     Fraction,
     Model,
     Names,
-    collect_errors,
     either,
     nearest,
-    validation_error,
 )
-from sim.syntax.corrections import LINE_MAX, WrongKey, WrongValue, suggest_value
 from sim.syntax.csv_tables import RoundTrips, read_round_trips
 from sim.syntax.distributions import DurationDistribution
+from sim.syntax.mistakes import LINE_MAX, BadKey, Mistake, WrongKey, WrongValue, collect_errors, suggest_value
 from sim.syntax.quantities import Syntax, duration, is_duration, write_duration
 from sim.syntax.selectors import FixedTargets, read_per_node
 from sim.trace.wording import join_words
@@ -59,7 +57,7 @@ def _read_loss(loss: _BurstLoss | float, context: Context) -> Loss:
     if fraction * (length + 1) > length:
         limit = f"{100 * length / (length + 1):.4g}%"
         text = f"bursts of {length:g} messages lose at most {limit} on average"
-        raise validation_error([(("burst", "rate"), text)])
+        raise Mistake(text).at("burst", "rate")
     return Loss(fraction, float(length))
 
 
@@ -274,15 +272,21 @@ class Network(LinkChanges):
         """Widen the latency. The written keys stay apart, so that an override can change either."""
         if not self.jitter:
             return self
+        if self.regions and not isinstance(self.latency, Constant):
+            raise BadKey(
+                "this jitter varies `latency`, which does not apply to regions; to vary their latencies, "
+                "set `network.regions.jitter` to a range of extra delays, such as 0s..20ms"
+            ).at("jitter")
         if not isinstance(self.latency, Constant):
             text = "a jitter needs a constant latency, such as 20ms; set one, or leave the jitter out"
-            raise validation_error([(("jitter",), WrongKey(text) if self.latency else text)])
+            mistake = WrongKey(text) if self.latency else Mistake(text)
+            raise mistake.at("jitter")
         low_ns = self.latency.value - self.jitter
         high_ns = self.latency.value + self.jitter
         if low_ns < 0:
             written = self._as_written()
             error = suggest_value("a jitter cannot exceed the latency", written["jitter"], written["latency"])
-            raise validation_error([(("jitter",), error)])
+            raise error.at("jitter")
         return self.model_copy(update={"latency": Uniform(low_ns, high_ns)})
 
     @model_validator(mode="before")

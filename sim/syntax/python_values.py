@@ -17,7 +17,7 @@ from typing import Any, Protocol
 
 from protocols import registry
 from protocols.api import SECOND, ProtocolSpec
-from sim.errors import Problem, ScenarioError, UserError
+from sim.errors import ScenarioError, UserError
 from sim.interface import call_cache
 from sim.syntax.quantities import FLOAT_SECONDS_MAX, BareFloat, duration, write_seconds
 from sim.syntax.yaml_document import DEPTH_MAX, TOO_DEEP, Document, Path, find_unprintable
@@ -57,7 +57,7 @@ def _freeze(value: object, path: Path, document: Document) -> object:
             raise ValueError(TOO_DEEP)
         value = _convert(value)
     except ValueError as error:
-        raise ScenarioError([Problem(document.name, 1, 1, ".".join(map(str, path)), str(error))]) from None
+        raise ScenarioError([document.report(path, str(error))]) from None
     if isinstance(value, Mapping):
         return {str(key): _freeze(item, (*path, str(key)), document) for key, item in value.items()}
     if isinstance(value, list | tuple):
@@ -66,7 +66,7 @@ def _freeze(value: object, path: Path, document: Document) -> object:
         return BareFloat(value)
     if isinstance(value, str) and (problem := find_unprintable(value)):
         document.refused.add(path)
-        document.problems.append(Problem(document.name, 1, 1, ".".join(map(str, path)), problem))
+        document.problems.append(document.report(path, problem))
     return value
 
 

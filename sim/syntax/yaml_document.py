@@ -72,6 +72,15 @@ class Document:
             path = path[:-1]
         return self.places.get(path, SourcePosition(1, 1, 1, 1))
 
+    def report(self, path: Path, message: str, is_at_key: bool = True) -> Problem:
+        """Return a problem at the key or the value of `path`, in the file or on the command line."""
+        place = self.place(path)
+        file = place.source or self.name
+        dotted = ".".join(map(str, path))
+        if is_at_key:
+            return Problem(file, place.line, place.column, dotted, message)
+        return Problem(file, place.value_line, place.value_column, dotted, message)
+
     def line(self, path: Path) -> int:
         """Return the line of `path`, counted from 1, or 0 if it is unknown."""
         return self.places[path].line if path in self.places else 0

@@ -14,6 +14,7 @@ from sim.errors import UserError
 from sim.interface import Argument
 from sim.syntax import yaml_document
 from sim.syntax.base import Duration, Model, PositiveDuration
+from sim.syntax.mistakes import list_mistakes
 
 _CHOICES: dict[str, tuple[bool | str, ...]] = {
     "synchronous_mode": (False, True, "quorum"),
@@ -121,7 +122,7 @@ class Statement:
         try:
             facts = _Facts.model_validate({key: value})
         except ValidationError as error:
-            raise UserError(f"{origin}: {error.errors()[0]['msg']}") from None
+            raise UserError(f"{origin}: {list_mistakes(error)[0]}") from None
         return cls(text, election, key, facts.values.get(key, getattr(facts, key)))
 
 

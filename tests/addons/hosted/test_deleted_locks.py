@@ -71,7 +71,7 @@ def test_the_older_key_of_a_standby_is_not_taken_for_the_lock() -> None:
 
 
 def test_a_lock_in_postgres_is_refused() -> None:
-    with pytest.raises(ScenarioError, match=r"faults\.delete_lock:"):
+    with pytest.raises(ScenarioError, match=r"faults\.0\.delete_lock:"):
         run("validation.gallery.hardened.psycopg_advisory:SPEC", "12s", DELETE)
 
 

@@ -135,7 +135,7 @@ def test_a_fault_that_deleted_nothing_is_reported_and_breaks_no_assumption(
     ],
 )
 def test_it_is_refused_where_there_is_no_such_lock(protocol: str, fault: dict[str, Any], place: str) -> None:
-    with pytest.raises(ScenarioError, match=rf"faults\.{place}:"):
+    with pytest.raises(ScenarioError, match=rf"faults\.0\.{place}:"):
         run_without_warm_up(protocol, "25s", fault)
 
 

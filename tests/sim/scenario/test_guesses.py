@@ -13,7 +13,7 @@ from leadersim.faults import Crash
 from protocols.api import MS, SECOND
 from sim.errors import ScenarioError, UserError
 from sim.rng.distributions import Uniform
-from sim.syntax.corrections import LINE_MAX
+from sim.syntax.mistakes import LINE_MAX
 from sim.syntax.quantities import duration
 from tests.sim.scenario.schema_validation import mistakes
 

@@ -1,7 +1,10 @@
-"""Errors that know what was meant, and how they change a document.
+"""What is wrong with a value of a scenario, and how a document is corrected if it is clear what was meant.
 
-A validator that recognises a guess raises a `Correction`. The loader makes that change and validates again,
-which reveals the mistakes that the guess hid, and proves that the corrected line is valid.
+A validator raises a `Mistake`, or a plain ValueError. Each block that it passes on its way out adds its key
+to the mistake's path, and the `Corrector` at last turns it into a `Problem` with a line and a column.
+
+`WrongValue` and `WrongKey` know what was meant. The loader makes that change and validates again, which
+reveals the mistakes that the guess hid, and proves that the corrected line is valid.
 
 An accepted correction is made silently. It is for another form of the same value, such as `1ms..5ms` for
 `{uniform: [1ms, 5ms]}`. Code that reads or edits `Scenario.written` therefore meets only one form.
@@ -10,9 +13,16 @@ A corrected line has the form that the user wrote.
 
 from __future__ import annotations
 
-from collections.abc import Iterable, Mapping
-from typing import Any, NamedTuple
+from collections.abc import Callable, Iterable, Iterator, Mapping
+from contextlib import AbstractContextManager, contextmanager
+from dataclasses import replace
+from functools import partial
+from typing import Any, Self
 
+from pydantic import ValidationError
+from pydantic_core import ErrorDetails
+
+from sim.errors import Problem
 from sim.syntax.yaml_document import Document, Path, to_flow_style
 
 LINE_MAX = 300
@@ -21,17 +31,27 @@ CORRECTIONS_MAX = 200
 """Further mistakes are only reported, so that a hostile file cannot keep the loader busy."""
 
 
-class BadKey(ValueError):
-    """An error that is shown at a key of the file, and not at its value."""
+class Mistake(ValueError):
+    """A message, and the path of the value that it is about, relative to the one that is being validated."""
+
+    path: Path = ()
+    is_accepted = False  # whether it is corrected silently
+
+    def at(self, *steps: str | int) -> Self:
+        """Put some keys or indices before the path, and return the mistake."""
+        self.path = (*steps, *self.path)
+        return self
 
 
-class Correction(ValueError):
-    """An error whose remedy is known."""
-
-    is_accepted = False
+class BadKey(Mistake):
+    """A mistake that is shown at a key of the file, and not at its value."""
 
 
-class WrongValue(Correction):
+class RefusedValue(Mistake):
+    """A well-formed value that this protocol cannot have, although another protocol might."""
+
+
+class WrongValue(Mistake):
     """The value `found` stands for `meant`."""
 
     def __init__(self, message: str, found: object, meant: object) -> None:
@@ -49,7 +69,7 @@ class OtherForm(WrongValue):
         super().__init__(f"found {to_flow_style(found)}, expected {to_flow_style(meant)}", found, meant)
 
 
-class WrongKey(Correction, BadKey):
+class WrongKey(BadKey):
     """The value belongs at the path `meant` in the same mapping, or nowhere if that is empty."""
 
     def __init__(self, message: str, *meant: str, is_accepted: bool = False) -> None:
@@ -63,20 +83,67 @@ def suggest_value(problem: str, found: object, meant: object) -> WrongValue:
     return WrongValue(f"{problem}; did you mean `{to_flow_style(meant)}`?", found, meant)
 
 
-Reason = str | ValueError
-"""Why a value is rejected: a message, or the exception that has it."""
-
-ErrorAt = tuple[Path, Reason]
-"""A reason, and the path of the value that it is about."""
+# Several mistakes -------------------------------------------------------------------------------
 
 
-class Mistake(NamedTuple):
-    """An error at the path that the user wrote, and the valid line that corrects it, if one is known."""
+class _Several(ValueError):
+    """Carries its arguments, which are mistakes, out of a validator."""
 
-    path: Path
-    reason: Reason
-    is_at_key: bool
-    corrected_line: str = ""
+
+def raise_all(mistakes: Iterable[Mistake]) -> None:
+    """Raise some mistakes together, unless there are none."""
+    if found := list(mistakes):
+        raise _Several(*found)
+
+
+def list_mistakes(error: ValueError) -> list[Mistake]:
+    """Return the mistakes in whatever a validator has raised."""
+    match error:
+        case Mistake():
+            return [error]
+        case _Several():
+            return list(error.args)
+        case ValidationError():
+            mistakes = []
+            for detail in error.errors():
+                mistakes += unpack(detail)
+            return mistakes
+    return [Mistake(str(error))]
+
+
+def unpack(detail: ErrorDetails) -> list[Mistake]:
+    """Return the mistakes in one error of pydantic, which wraps those that validators raise."""
+    cause = detail["ctx"]["error"] if detail["type"] == "value_error" else Mistake(detail["msg"])
+    return [mistake.at(*detail["loc"]) for mistake in list_mistakes(cause)]
+
+
+@contextmanager
+def collect_errors() -> Iterator[Callable[..., AbstractContextManager[None]]]:
+    """Collect the errors of each `with at(*path)` inside the block, and raise them together at its end.
+
+    >>> try:
+    ...     with collect_errors() as at:
+    ...         for key, value in {"a": "x", "b": "5", "c": "soon"}.items():
+    ...             with at(key):
+    ...                 _ = int(value)
+    ... except ValueError as error:
+    ...     print([mistake.path for mistake in list_mistakes(error)])
+    [('a',), ('c',)]
+    """
+    mistakes: list[Mistake] = []
+    yield partial(_collect_into, mistakes)
+    raise_all(mistakes)
+
+
+@contextmanager
+def _collect_into(mistakes: list[Mistake], *path: str | int) -> Iterator[None]:
+    try:
+        yield
+    except ValueError as error:
+        mistakes.extend(mistake.at(*path) for mistake in list_mistakes(error))
+
+
+# Correcting -------------------------------------------------------------------------------------
 
 
 class Corrector:
@@ -85,52 +152,63 @@ class Corrector:
     def __init__(self, document: Document) -> None:
         self._document = document
         self._origins: dict[Path, Path] = {}  # where a value was moved to -> where the user wrote it
-        self._corrected: list[tuple[Mistake, Path]] = []  # each with the path of the new value
+        self._corrected: list[tuple[Problem, Path]] = []  # each with the line of the new value
         self._other_forms: list[tuple[Path, OtherForm]] = []
         self._doubtful: set[Path] = set()  # lines that cannot be recommended
 
-    def correct(self, errors: Iterable[ErrorAt]) -> bool:
-        """Make the corrections among some errors, and return whether there were any."""
+    def correct(self, mistakes: Iterable[Mistake]) -> bool:
+        """Make the corrections among some mistakes, and return whether there were any."""
         values = _convert_lists(self._document.values, list)
         is_changed = False
-        for location, reason in errors:
-            path, existing = _locate(location, values)
-            if not isinstance(reason, Correction) or path != existing:
+        for mistake in mistakes:
+            path, existing = _locate(mistake.path, values)
+            if not isinstance(mistake, WrongValue | WrongKey) or path != existing:
                 continue
-            if len(self._corrected) >= CORRECTIONS_MAX and not reason.is_accepted:
+            if len(self._corrected) >= CORRECTIONS_MAX and not mistake.is_accepted:
                 continue
-            mistake = Mistake(self._trace_back(path), reason, isinstance(reason, BadKey))
-            new_path = self._apply(reason, values, path)
+            problem = self._report(mistake, path)
+            new_path = self._apply(mistake, values, path)
             if new_path is not None:
                 is_changed = True
-                if isinstance(reason, OtherForm):
-                    self._other_forms.append((path, reason))
-                elif not reason.is_accepted:
-                    self._corrected.append((mistake, new_path))
+                if isinstance(mistake, OtherForm):
+                    self._other_forms.append((path, mistake))
+                elif not mistake.is_accepted:
+                    self._corrected.append((problem, _find_line(new_path)))
         self._document.values = _convert_lists(values, tuple)
         return is_changed
 
-    def list_mistakes(self, remaining: Iterable[ErrorAt]) -> list[Mistake]:
-        """Return what was corrected, and the errors that remain unless the parser has reported them."""
+    def list_problems(self, remaining: Iterable[Mistake]) -> list[Problem]:
+        """Return what was corrected, and the mistakes that remain unless the parser has reported them."""
         document = self._document
-        mistakes = []
-        for location, reason in remaining:
-            path, existing = _locate(location, document.values)
+        problems = []
+        for mistake in remaining:
+            path, existing = _locate(mistake.path, document.values)
             self._doubtful.add(_find_line(path))
             if self._trace_back(existing) not in document.refused:
-                is_at_key = path != existing or isinstance(reason, BadKey)
-                mistakes.append(Mistake(self._trace_back(path), reason, is_at_key))
+                problems.append(self._report(mistake, path, is_missing=path != existing))
         if not self._corrected:
-            return mistakes
+            return problems
+        return [*self._add_corrected_lines(), *problems]
+
+    def _report(self, mistake: Mistake, path: Path, is_missing: bool = False) -> Problem:
+        is_at_key = is_missing or isinstance(mistake, BadKey)
+        problem = self._document.report(self._trace_back(path), str(mistake), is_at_key)
+        return replace(problem, is_refusal=isinstance(mistake, RefusedValue))
+
+    def _add_corrected_lines(self) -> Iterator[Problem]:
+        """Yield what was corrected, with the valid line if the mistake is in the text of a scenario."""
+        document = self._document
         # What the command line has set must not be copied into the file.
         self._doubtful |= {_find_line(path) for path, place in document.places.items() if place.source}
-        lines = dict.fromkeys(_find_line(path) for _, path in self._corrected)
         values = self._restore_forms()
-        texts = {line: _write_line(line, values) for line in lines if line not in self._doubtful}
-        corrected = []
-        for mistake, path in self._corrected:
-            corrected.append(mistake._replace(corrected_line=texts.get(_find_line(path), "")))
-        return corrected + mistakes
+        lines = dict.fromkeys(line for _, line in self._corrected if line not in self._doubtful)
+        texts = {line: _write_line(line, values) for line in lines}
+        for problem, line in self._corrected:
+            is_in_text = document.places and problem.file == document.name
+            if is_in_text and line in texts:
+                yield replace(problem, corrected_line=texts[line])
+            else:
+                yield problem
 
     def _restore_forms(self) -> dict[str, Any]:
         """Return the corrected values, with those that were valid in the form that the user gave them."""
@@ -140,11 +218,10 @@ class Corrector:
                 self._apply(OtherForm(form.meant, form.found), values, path)
         return values
 
-    def _apply(self, correction: Correction, values: dict[str, Any], path: Path) -> Path | None:
+    def _apply(self, correction: WrongValue | WrongKey, values: dict[str, Any], path: Path) -> Path | None:
         """Change `values`, and return the path of the new value, or None if the correction does not fit."""
         if isinstance(correction, WrongKey):
             return self._move(_look_up(values, path[:-1]), path, correction.meant)
-        assert isinstance(correction, WrongValue)
         if _convert_lists(_look_up(values, path), tuple) != correction.found:  # it is about a part of it
             return None
         meant = _convert_lists(correction.meant, list)
