@@ -48,7 +48,8 @@ _REQUIRED_KEYS = {"protocol", "duration"}
 _TYPICAL_KEYS = {"schema", "faults", *_REQUIRED_KEYS}
 _KEY = re.compile(r"^([^\s#-][^:\n]*):", re.MULTILINE)
 # `faults:` with an empty list, or with a list whose first item is a mapping, in flow or block style.
-_FAULT_LIST = re.compile(r"""^faults:\s*(\[\s*\]|[\[-]\s*(\{|["']?\w+["']?:\s))""", re.MULTILINE)
+_FAULT_LIST = re.compile(r"""^faults:\s*(\[\s*\]|[\[-]\s*(\{|\*|<<:\s|["']?\w+["']?:\s))""", re.MULTILINE)
+_ANCHOR = re.compile(r"(?<=[\s\[{,])&[\w-]+")
 _VERSION = re.compile(r"^schema: +[0-9]+ *(#.*)?$", re.MULTILINE)
 _PROTOCOL_BLOCK = re.compile(r"^protocol:(.*(?:\n(?:[ \t#}].*)?$)*)", re.MULTILINE)
 _NAME = re.compile(r"""\bname["']?:\s+["']?([\w.:/-]+)|\A\s*["']?([\w.:/-]+)["']?\s*\Z""")
@@ -193,11 +194,11 @@ class _Collector:
     def _recognises(self, path: Path) -> bool:
         """Return whether the keys of a file are those of a scenario or a step file, and not of another tool.
 
-        The text is searched and not parsed, so that a scenario with a syntax error is reported too.
+        The text is searched and need not be valid, so that a scenario with a syntax error is reported too.
         """
         try:
             with path.open(encoding="utf-8-sig", errors="replace") as file:
-                text = file.read(SNIFFED)
+                text = _to_plain_style(file.read(SNIFFED))
         except OSError:
             return False
         keys = set(_KEY.findall(text))
@@ -230,6 +231,27 @@ class _Collector:
         return [
             f"leadersim: {replay_command.shortest(path)}: {hint}" for path in dict.fromkeys(self._near_misses)
         ]
+
+
+def _to_plain_style(text: str) -> str:
+    """Return a possible scenario without anchors, and with each top-level key at the beginning of a line.
+
+    JSON, for example, is valid YAML too. Most files need no change, and are not parsed.
+    """
+    may_be_scenario = "protocol" in text and ("duration" in text or "steps" in text)
+    is_plain = _PROTOCOL_BLOCK.search(text) and not _ANCHOR.search(text) and "<<" not in text
+    if is_plain or not may_be_scenario:
+        return text
+    try:
+        from sim.errors import ScenarioError
+        from sim.syntax.yaml_document import parse, to_flow_style
+    except ImportError:  # with an editable installation, the suite's own package `sim` hides ours
+        return text
+    try:
+        values = parse(text, "").values
+    except ScenarioError:
+        return _ANCHOR.sub("", text)
+    return "\n".join(f"{key}: {to_flow_style(value)}" for key, value in values.items())
 
 
 def _names_protocol(text: str) -> bool:

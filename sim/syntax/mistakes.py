@@ -155,6 +155,10 @@ class Corrector:
         self._corrected: list[tuple[Problem, Path]] = []  # each with the line of the new value
         self._other_forms: list[tuple[Path, OtherForm]] = []
         self._doubtful: set[Path] = set()  # lines that cannot be recommended
+        # A corrected line is written from the values, so it can keep only an anchor at its beginning.
+        for path, anchor in document.anchors.items():
+            if not anchor or path != _find_line(path):
+                self._doubtful.add(_find_line(path))
 
     def correct(self, mistakes: Iterable[Mistake]) -> bool:
         """Make the corrections among some mistakes, and return whether there were any."""
@@ -202,7 +206,7 @@ class Corrector:
         self._doubtful |= {_find_line(path) for path, place in document.places.items() if place.source}
         values = self._restore_forms()
         lines = dict.fromkeys(line for _, line in self._corrected if line not in self._doubtful)
-        texts = {line: _write_line(line, values) for line in lines}
+        texts = {line: _write_line(line, values, document.anchors.get(line)) for line in lines}
         for problem, line in self._corrected:
             is_in_text = document.places and problem.file == document.name
             if is_in_text and line in texts:
@@ -248,6 +252,10 @@ class Corrector:
         for later in order[order.index(path[-1]) + 1 :]:  # a renamed key keeps its position
             mapping[later] = mapping.pop(later)
         self._origins[new_path] = self._trace_back(path)
+        old_line = _find_line(path)
+        has_anchor = old_line in self._document.anchors or old_line in self._doubtful
+        if has_anchor and old_line != _find_line(new_path):
+            self._doubtful.add(_find_line(new_path))
         return new_path
 
     def _trace_back(self, path: Path) -> Path:
@@ -263,10 +271,12 @@ def _find_line(path: Path) -> Path:
     return path[:2] if len(path) > 1 and isinstance(path[1], int) else path[:1]
 
 
-def _write_line(line: Path, values: Mapping[str, object]) -> str:
+def _write_line(line: Path, values: Mapping[str, object], anchor: str | None) -> str:
     if not line or line[0] not in values or (len(line) == 1 and line[0] == "faults"):
         return ""
     prefix = f"{line[0]}:" if len(line) == 1 else "-"
+    if anchor:
+        prefix += f" &{anchor}"
     text = f"{prefix} {to_flow_style(_look_up(values, line))}"
     return text if len(text) <= LINE_MAX else ""
 

@@ -1,8 +1,8 @@
 """A YAML parser that returns plain values together with their positions in the text.
 
-It accepts a subset of the YAML 1.2 core schema: one document, string keys, and no anchors, aliases, merge
-keys or tags. `on`, `no` and `1:30` are therefore strings. Numbers that YAML parsers disagree on (`010`,
-`0x10`) are rejected, as are NaN and infinity.
+It accepts a subset of the YAML 1.2 core schema: one document, string keys, and no tags. `on`, `no` and
+`1:30` are therefore strings. Numbers that YAML parsers disagree on (`010`, `0x10`) are rejected, as are NaN
+and infinity. Aliases and merge keys (`<<`) are expanded, as long as the result fits into `SIZE_MAX`.
 
 The text is consumed as a stream of events, so that deep nesting is rejected at `DEPTH_MAX`, before it can
 overflow the parser's stack.
@@ -12,6 +12,7 @@ from __future__ import annotations
 
 import math
 import re
+from collections import ChainMap
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, field
 from typing import NamedTuple
@@ -32,6 +33,7 @@ _UNPRINTABLE = re.compile(
 _LINE_BREAK = re.compile("\r\n|[\n\r\x85\u2028\u2029]")
 _UNQUOTED_CONDITION = re.compile(r"(?:(?<=[:, ] )|(?<=\[))>=? ?[0-9][0-9.]*(?: ?[a-zA-Z%/][\w/.]*)?")
 _REPAIRS_MAX = 10
+_MERGE_KEY = "<<"
 TOO_DEEP = f"found nesting deeper than the limit of {DEPTH_MAX}"
 
 
@@ -58,6 +60,8 @@ class Document:
         places: The position of each value, by path.
         problems: The errors found so far.
         refused: The paths of values that could not be parsed. No further errors are reported for them.
+        anchors: The paths that have an anchor, an alias or a merge key, which the values no longer show. A
+            value with an anchor has its name here, and the others have "".
     """
 
     name: str
@@ -65,6 +69,7 @@ class Document:
     places: dict[Path, SourcePosition] = field(default_factory=dict)
     problems: list[Problem] = field(default_factory=list)
     refused: set[Path] = field(default_factory=set)
+    anchors: dict[Path, str] = field(default_factory=dict)
 
     def place(self, path: Path) -> SourcePosition:
         """Return the position of `path`, or of its closest ancestor that is in the file."""
@@ -116,7 +121,11 @@ def parse_value(text: str, document: Document, path: Path = ()) -> object:
         raise _make_error(document.name, text[: match.start()], _describe_character(match), dotted)
     earlier = len(document.problems)
     try:
-        return _Builder(document, yaml.parse(text, Loader=_Loader)).build(path)
+        events = _expand_aliases(yaml.parse(text, Loader=_Loader), SIZE_MAX - len(text))
+        return _Builder(document, events).build(path)
+    except _BadAlias as error:
+        problem = Problem(document.name, *_locate(error.alias), dotted, str(error))
+        raise ScenarioError([*document.problems, problem]) from None
     except yaml.MarkedYAMLError as error:
         problem = _describe_syntax_error(error, text, document.name, dotted)
     lines = _LINE_BREAK.split(text)
@@ -221,7 +230,7 @@ class _Dumper(yaml.SafeDumper):
     """A dumper that also quotes the text that only YAML 1.2 reads as a number, such as `1e3`."""
 
     def ignore_aliases(self, data: object) -> bool:
-        """Write a shared value out each time, because scenario files may have no anchors."""
+        """Write a shared value out each time, which is easier to read and to edit."""
         return True
 
 
@@ -261,6 +270,55 @@ def _locate(event: yaml.Event) -> tuple[int, int]:
     return event.start_mark.line + 1, event.start_mark.column + 1
 
 
+class _BadAlias(Exception):
+    """An alias that cannot be expanded."""
+
+    def __init__(self, alias: yaml.AliasEvent, reason: str) -> None:
+        super().__init__(f"found the alias *{alias.anchor}, {reason}")
+        self.alias = alias
+
+
+def _expand_aliases(events: Iterator[yaml.Event], room: int) -> Iterator[yaml.Event]:
+    """Yield the events, and after each alias those of its anchor's value.
+
+    A few lines of aliases to aliases can stand for gigabytes, so the copies may add only `room` characters.
+    """
+    recorded: list[yaml.Event] = []  # all events within values that have an anchor
+    anchors: dict[str, slice] = {}  # where in `recorded` each of these values is
+    open_anchors: list[tuple[str, int, int]] = []  # the name, depth and start of those that have not ended
+    depth = 0
+    for event in events:
+        expanded = [event]
+        if isinstance(event, yaml.AliasEvent):
+            if event.anchor not in anchors:
+                raise _BadAlias(event, f"but no value with the anchor &{event.anchor} ends before it")
+            expanded += recorded[anchors[event.anchor]]
+            room -= sum(map(_count_characters, expanded))
+            if room < 0:
+                raise _BadAlias(event, "which expands the file beyond the limit of 1 MiB")
+        elif isinstance(event, yaml.NodeEvent) and event.anchor:
+            open_anchors.append((event.anchor, depth, len(recorded)))
+        yield from expanded
+
+        depth += _count_levels(event)
+        if open_anchors:
+            recorded += expanded
+            name, outer_depth, start = open_anchors[-1]
+            if depth == outer_depth:
+                anchors[name] = slice(start, len(recorded))
+                open_anchors.pop()
+
+
+def _count_characters(event: yaml.Event) -> int:
+    """Return the length of an event when it is written out, with one character of punctuation."""
+    return len(event.value) + 1 if isinstance(event, yaml.ScalarEvent) else 1
+
+
+def _count_levels(event: yaml.Event) -> int:
+    """Return 1 for the start of a list or a mapping, -1 for its end, and otherwise 0."""
+    return isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
+
+
 class _Builder:
     """Builds the values of one document from parser events, and records its positions and problems."""
 
@@ -285,27 +343,30 @@ class _Builder:
     def _build_node(self, event: yaml.Event, path: Path, key: yaml.Event) -> object:
         self._document.places[path] = SourcePosition(*_locate(key), *_locate(event))
         if isinstance(event, yaml.AliasEvent):
-            self._document.refused.add(path)
-            self._refuse(event, path, f"found the alias *{event.anchor}; write the value out")
-            return None
-        assert isinstance(event, yaml.ScalarEvent | yaml.CollectionStartEvent)
-        self._check_properties(event, path)
+            self._document.anchors[path] = ""
+        elif isinstance(event, yaml.NodeEvent) and event.anchor:
+            self._document.anchors[path] = event.anchor
+        event = self._begin_value(event, path)
         if isinstance(event, yaml.ScalarEvent):
             return self._build_scalar(event, path)
-        if len(path) >= DEPTH_MAX:
-            self._refuse(event, path, TOO_DEEP)
-            raise ScenarioError(self._document.problems)
-        return (
-            self._build_mapping(path)
-            if isinstance(event, yaml.MappingStartEvent)
-            else self._build_sequence(path)
-        )
+        self._check_depth(event, path, len(path))
+        if isinstance(event, yaml.MappingStartEvent):
+            return self._build_mapping(path, ChainMap())
+        return self._build_sequence(path)
 
-    def _check_properties(self, event: yaml.ScalarEvent | yaml.CollectionStartEvent, path: Path) -> None:
-        if event.anchor is not None:
-            self._refuse(event, path, f"found the anchor &{event.anchor}; anchors are not supported")
+    def _begin_value(self, event: yaml.Event, path: Path) -> yaml.ScalarEvent | yaml.CollectionStartEvent:
+        """Return the first event of a value, which for an alias is the next one. Refuse a tag."""
+        if isinstance(event, yaml.AliasEvent):
+            event = next(self._events)
+        assert isinstance(event, yaml.ScalarEvent | yaml.CollectionStartEvent)
         if event.tag is not None:
             self._refuse(event, path, f"found the tag {event.tag}; put text that begins with ! in quotes")
+        return event
+
+    def _check_depth(self, event: yaml.Event, path: Path, depth: int) -> None:
+        if depth >= DEPTH_MAX:
+            self._refuse(event, path, TOO_DEEP)
+            raise ScenarioError(self._document.problems)
 
     def _build_scalar(self, event: yaml.ScalarEvent, path: Path) -> object:
         if problem := find_unprintable(event.value):  # written as an escape, such as "\x1b"
@@ -329,34 +390,70 @@ class _Builder:
             items.append(self._build_node(event, (*path, len(items)), event))
         return tuple(items)
 
-    def _build_mapping(self, path: Path) -> dict[str, object]:
+    def _build_mapping(self, path: Path, overridden: ChainMap[str, object]) -> dict[str, object]:
+        """Return a mapping. If it is being merged into another, leave out the keys that the other has."""
         values: dict[str, object] = {}
+        keys: dict[str, yaml.Event] = {}
+        merged: list[yaml.Event] = []
         for event in self._events:
             if isinstance(event, yaml.MappingEndEvent):
                 break
-            key = self._read_key(event, path)
+            scalar = self._read_key(event, path)
+            key = str(scalar.value)
             inner = (*path, key)
-            if key in values:
-                first = self._document.places[inner]
-                where = f"line {first.line}, column {first.column}"
+            if key in keys:
+                line, column = _locate(keys[key])
+                where = f"line {line}, column {column}"
                 self._refuse(event, inner, f"found a second key '{key}'; the first is at {where}")
-                # Skip the duplicate's value by building it into a throwaway document.
-                _Builder(Document(self._document.name, {}), self._events)._build_node(
-                    next(self._events), inner, event
-                )
+                self._take_value(inner)
+            elif key == _MERGE_KEY and scalar.implicit[0]:  # it is not in quotes
+                merged = self._take_value(inner)  # the keys that follow take precedence too
+            elif key in overridden:
+                self._take_value(inner)
             else:
                 values[key] = self._build_node(next(self._events), inner, event)
+            keys.setdefault(key, event)
+            if key == _MERGE_KEY or scalar.anchor:
+                self._document.anchors[inner] = ""
+        if not merged:
+            return values
+        inherited = _Builder(self._document, iter(merged))._merge(path, overridden.new_child(values))
+        return inherited | values
+
+    def _merge(self, path: Path, overridden: ChainMap[str, object]) -> dict[str, object]:
+        """Return what the value of a merge key adds to the mapping at `path`. Of several, the first wins."""
+        values: dict[str, object] = {}
+        inner = (*path, _MERGE_KEY)
+        for index, written in enumerate(self._events):
+            if isinstance(written, yaml.SequenceEndEvent):
+                break
+            event = self._begin_value(written, inner)
+            is_list_of_mappings = index == 0 and isinstance(event, yaml.SequenceStartEvent)
+            if isinstance(event, yaml.MappingStartEvent):
+                values |= self._build_mapping(path, overridden.new_child(values))
+            elif not is_list_of_mappings:
+                self._refuse(written, inner, "expected a mapping to merge, or a list of mappings")
+                raise ScenarioError(self._document.problems)
         return values
 
-    def _read_key(self, event: yaml.Event, path: Path) -> str:
+    def _take_value(self, path: Path) -> list[yaml.Event]:
+        """Return the events of the next value without building it."""
+        taken = []
+        depth = 0
+        for event in self._events:
+            taken.append(event)
+            depth += _count_levels(event)
+            if depth == 0 and not isinstance(event, yaml.AliasEvent):
+                break
+            self._check_depth(event, path, len(path) + depth - 1)
+        return taken
+
+    def _read_key(self, written: yaml.Event, path: Path) -> yaml.ScalarEvent:
+        event = self._begin_value(written, path)
         if not isinstance(event, yaml.ScalarEvent):
-            self._refuse(event, path, "found a key that is not text; expected `key: value`")
+            self._refuse(written, path, "found a key that is not text; expected `key: value`")
             raise ScenarioError(self._document.problems)
-        self._check_properties(event, path)
-        if event.value == "<<" and event.implicit[0]:
-            self._refuse(event, path, "found the merge key <<; write the values out")
-            self._document.refused.add((*path, "<<"))
-        return str(event.value)
+        return event
 
     def _refuse(self, event: yaml.Event, path: Path, message: str) -> None:
         dotted = ".".join(map(str, path))

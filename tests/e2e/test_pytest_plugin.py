@@ -2,15 +2,19 @@
 
 from __future__ import annotations
 
+import json
 import os
 import re
 import subprocess
 import sys
+import textwrap
 import xml.etree.ElementTree as ET
 from pathlib import Path
 
 import pytest
+import yaml
 
+import leadersim
 from leadersim._pytest_plugin import SCENARIO_KEYS
 from sim.scenario import Scenario
 from tests.support.nested_pytest import ENVIRONMENT, OPTIONS, pytest_in
@@ -242,6 +246,30 @@ def test_scenarios_are_recognised_in_every_style_and_with_mistakes(folder: Path)
 
     assert "4 passed, 4 errors" in done.stdout, done.stdout
     assert "leadersim: near-miss.yaml: not recognised as a scenario" in done.stdout
+
+
+def test_scenarios_are_collected_in_every_form_of_yaml_that_run_accepts(folder: Path) -> None:
+    """None has `schema:`, so the protocol and the first fault have to show that it is a scenario."""
+    crash = {"at": "1s", "crash": "leader"}
+    values = {"duration": "2s", "protocol": {"name": "raft", "nodes": 3}, "faults": [crash]}
+    head = "duration: 2s\nprotocol: raft\n"
+    texts = {
+        "flow": head + "faults: [&c {at: 1s, crash: leader, for: 9ms}, {<<: *c, at: 1.5s}]",
+        "block": head + "faults: &f\n  - &c\n    at: 1s\n    crash: leader",
+        "merge": head + "faults:\n  - <<: {crash: leader}\n    at: 1s",
+        "alias": "title: &p raft\nduration: 2s\nprotocol: *p",
+        "top-merge": "<<: {duration: 2s, protocol: raft}\nseed: 1",
+        "json": json.dumps(values, indent=2),
+        "dumped": yaml.safe_dump(values, default_flow_style=True),
+        "indented": textwrap.indent(yaml.safe_dump(values), "  "),
+    }
+    for name, text in texts.items():
+        (folder / f"{name}.yaml").write_text(text)
+        leadersim.load(folder / f"{name}.yaml")
+    (folder / "wrong-alias.yaml").write_text(head + "faults: &f\n  - *unknown")
+    done = pytest_in(folder, "--continue-on-collection-errors")
+
+    assert f"{len(texts)} passed, 1 error" in done.stdout, done.stdout
 
 
 @pytest.mark.parametrize("pattern", ["safety", "./safety/**/*.yaml"])

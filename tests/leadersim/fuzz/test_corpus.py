@@ -151,7 +151,6 @@ def test_a_store_without_fencing_is_no_counterexample() -> None:
 
 
 def test_faults_that_share_a_trigger_can_be_read_back(tmp_path: Path) -> None:
-    """YAML would write the shared mapping as an anchor, which scenario files may not have."""
     timing = {"when": {"event": "leader_elected"}}
     faults = [timing | {"crash": "leader"}, timing | {"isolate": "a follower"}]
     corpus = Corpus("bully", folder=tmp_path)

@@ -105,6 +105,44 @@ def test_another_form_gives_the_same_scenario(form: str, usual: str) -> None:
     assert mistakes(complete(form)) == []
 
 
+@pytest.mark.parametrize(
+    ("lines", "corrected"),
+    [
+        ("- &c {at: 2s, kill: n1}\n- {<<: *c, at: 9s}", ["- &c {at: 2s, crash: n1}"]),
+        ("- {at: &t 2s, kill: n1}\n- {at: *t, kill: n2}\n- {at: 9s, kill: n3}", ["- {at: 9s, crash: n3}"]),
+        ("latency: &slow 9ms\ndisk: {fsync: *slow}", []),
+    ],
+)
+def test_a_corrected_line_loses_no_anchor_or_alias(lines: str, corrected: list[str]) -> None:
+    problems = refuse(lines).problems
+
+    assert [problem.corrected_line for problem in problems if problem.corrected_line] == corrected
+
+
+@pytest.mark.parametrize(
+    ("lines", "message"),
+    [
+        ("- {at: 1s, pause: n1, for: 1s}\n- {at: 5s, delete_lock: leader}", ":5:25: faults.1.delete_lock: "),
+        ("- {at: 1s, pause: n1, for: 1s}\n- {at: 5s, crash: n1, process: x}", ":5:32: faults.1.process: "),
+        ("protocol: lease\nfaults:\n- {at: 5s, wipe: leader}", ":4:18: faults.0.wipe: "),
+        ("stop_when: {event: request_sent}", "stop_when.event: this event exists only when you test"),
+        ("- {at: 5s, restart: n1}", "use `crash` with `for`"),
+        (
+            "network: {jitter: 9ms, regions: {place: {all: a}, matrix: {a: {a: 2ms}}}}",
+            "network.regions.jitter",
+        ),
+    ],
+)
+def test_a_mistake_points_to_what_must_change(lines: str, message: str) -> None:
+    assert message in str(refuse(lines))
+
+
+def test_a_jitter_that_does_not_reach_the_regions_is_pointed_out() -> None:
+    line = "network: {latency: 9ms, jitter: 1ms, regions: {place: {all: a}, matrix: {a: {a: 2ms}}}}"
+
+    assert "network.regions.jitter" in " ".join(leadersim.loads(complete(line)).notices)
+
+
 def test_the_rate_of_a_clock_does_not_become_a_step_if_it_lacks_its_unit() -> None:
     assert "drift: 0.5, node: leader" in str(refuse("- {at: 2s, clock: leader, rate: 0.5}"))
 

@@ -153,7 +153,10 @@ def test_an_invalid_value_that_is_overridden_is_not_reported() -> None:
             "which some YAML parsers read as octal; "
             "write it in decimal, or in quotes if it is text",
         ),
-        ("seed=*x", "--set seed=*x: seed: found the alias *x; write the value out"),
+        (
+            "seed=*x",
+            "--set seed=*x: seed: found the alias *x, but no value with the anchor &x ends before it",
+        ),
         ("seed=", "--set seed=: seed: found nothing after this key; give it a value or leave it out"),
     ],
 )

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import json
 from typing import Any
 
 import pytest
@@ -66,16 +67,13 @@ def test_duplicate_keys_are_refused_with_both_places() -> None:
 @pytest.mark.parametrize(
     ("text", "line", "column", "words"),
     [
-        ("a: &x 1", 1, 4, "the anchor &x"),
-        ("a: 1\nb: *x", 2, 4, "the alias *x"),
         ("a: !!int '1'", 1, 4, "the tag"),
         ("a: !new 1", 1, 4, "the tag"),
-        ("a:\n  <<: {b: 1}", 2, 3, "the merge key <<"),
         ("a: 1\n---\nb: 2", 2, 1, "a second document"),
     ],
 )
 def test_what_yaml_has_beyond_values_is_refused(text: str, line: int, column: int, words: str) -> None:
-    """Anchors, aliases, tags, merge keys and several documents are refused where they stand."""
+    """Tags and several documents are refused where they stand."""
     problems = read(text).problems
 
     assert [(each.line, each.column) for each in problems] == [(line, column)]
@@ -166,3 +164,65 @@ def test_the_pure_python_parser_agrees(text: str, monkeypatch: pytest.MonkeyPatc
     monkeypatch.setattr(yaml_document, "_Loader", yaml.SafeLoader)
 
     assert outcome() == fast
+
+
+@pytest.mark.parametrize(
+    "text",
+    [
+        "a: &x 1\nb: *x",
+        "a: &x [1, &y {b: 2}]\nc: *y\nd: &z [*x, *y]\ne: *z",
+        "a: {&x b: 1}\nc: {*x : *x}",
+        "a: &x {b: 1, c: 2}\nd: {b: 3, <<: *x}\ne: {<<: *x, b: 3}",
+        "a: &x {b: 1, c: 2}\nd: {<<: [{b: 3}, *x]}",
+        "a: &x {b: 1, c: {d: 2}}\ne: &y {<<: *x, c: {f: 3}}\ng: {<<: *y, b: 4}",
+        "a: {<<: {b: &x 1}, b: 2}\nc: *x",
+        "a: &x [{b: 1}, {c: 2}]\n<<: *x",
+        "a: {'<<': {b: 1}}",
+    ],
+)
+def test_aliases_and_merge_keys_mean_what_they_mean_to_pyyaml(text: str) -> None:
+    document = read(text)
+
+    assert document.problems == []
+    assert json.loads(json.dumps(document.values)) == yaml.safe_load(text)
+
+
+def test_a_merged_value_has_the_position_at_which_it_is_written() -> None:
+    document = read("a: &x\n  b: 1\n  c: 2\nd:\n  c: 3\n  <<: *x\ne: *x\n")
+    paths = [("d", "b"), ("d", "c"), ("e",), ("e", "c")]
+
+    assert [document.place(path).value_line for path in paths] == [2, 5, 7, 3]
+
+
+def chain_anchors(first: str, link: str, count: int) -> str:
+    """Return lines that each refer to the one before, which `link` calls *last."""
+    lines = [f"a0: &a0 {first}"]
+    for number in range(count):
+        lines.append(f"a{number + 1}: &a{number + 1} {link.replace('*last', f'*a{number}')}")
+    return "\n".join(lines)
+
+
+BAD_ALIASES = {
+    "unknown": ("a: 1\nb: *x", "2:4: found the alias .x, but no value with the anchor &x"),
+    "loop": ("a: &x [*x]", "1:8: found the alias .x, but no value with the anchor &x ends"),
+    "bomb": (chain_anchors("x" * 1000, "[*last, *last, *last]", 15), "beyond the limit of 1 MiB"),
+    "deep": (chain_anchors("[]", "[*last]", 30), "deeper than the limit"),
+    "deep merge": (chain_anchors("{}", "{<<: *last}", 30), "deeper than the limit"),
+    "no mapping": ("a: &x 1\nb: {<<: *x}", "2:9: b.<<: expected a mapping"),
+}
+
+
+@pytest.mark.parametrize("kind", BAD_ALIASES)
+def test_an_alias_that_cannot_be_expanded_is_refused(kind: str) -> None:
+    text, message = BAD_ALIASES[kind]
+
+    with pytest.raises(ScenarioError, match=message):
+        read(text)
+
+
+def test_aliases_may_expand_a_file_up_to_its_size_limit() -> None:
+    tenth = f"a: &x {'x' * 100_000}\n"
+
+    assert read(tenth + f"b: [{'*x,' * 9}]").problems == []
+    with pytest.raises(ScenarioError, match="1 MiB"):
+        read(tenth + f"b: [{'*x,' * 10}]")
