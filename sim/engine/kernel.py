@@ -19,7 +19,7 @@ from heapq import heappop, heappush
 from inspect import GEN_SUSPENDED, getgeneratorstate
 from itertools import count, islice
 from traceback import extract_stack
-from typing import Any
+from typing import Any, cast
 
 from simpy import Environment, Process, Timeout
 from simpy import Event as Event
@@ -43,7 +43,7 @@ KEY_SPACE = 1 << 61
 FIRST_KEY = -3
 """The key of a call that precedes everything else at its instant."""
 _STOP_KEY = -2
-_URGENT_KEY = -1
+_URGENT_KEY = EventPriority(-1)
 """The key of the events that SimPy calls urgent, such as the start of a process."""
 LAST_KEY = KEY_SPACE
 """The key of a call that follows everything else at its instant."""
@@ -69,7 +69,7 @@ class Kernel(Environment):
     def __init__(self, next_key: Callable[[], int] | None = None, start_ns: int = 0) -> None:
         super().__init__(start_ns)
         self.start_ns = start_ns
-        self._next_key = next_key or count().__next__
+        self._next_key = cast("Callable[[], EventPriority]", next_key or count().__next__)
         self.checks: list[Callable[[], None]] = []
         self.check_every = INSTANT_MAX
         self.instant_max = INSTANT_MAX
@@ -116,7 +116,7 @@ class Kernel(Environment):
             key = self._next_key()
         else:
             key = _URGENT_KEY
-        super().schedule(event, EventPriority(key), delay)
+        Environment.schedule(self, event, key, delay)
 
     def task(self, steps: Steps) -> Task:
         """Start a SimPy process immediately, and return it."""
@@ -215,12 +215,12 @@ class _Stopped(StopSimulation):
 class _HasKey:
     """An event that brings its own key, instead of taking the kernel's next one."""
 
-    key: int
+    key: EventPriority
 
 
 class _KeyedTimeout(_HasKey, Timeout):
     def __init__(self, env: Kernel, delay_ns: int, key: int) -> None:
-        self.key = key  # first, because a timeout schedules itself when it is created
+        self.key = EventPriority(key)  # first, because a timeout schedules itself when it is created
         super().__init__(env, delay_ns)
 
 
