@@ -74,6 +74,11 @@ class CoordinationSystem(System):
         """The time that an elected leader needs before it serves."""
         return 0
 
+    @property
+    def watch_ns(self) -> int:
+        """The time for which a leader is watched after a fault has ended."""
+        return 3 * self.timeout_ns + self.setup_ns
+
     def faults_named(self, *names: str) -> dict[str, FaultRow]:
         """Return some of `FAULTS`. Without a standby, the death of a machine leads to no failover."""
         return {name: FAULTS[name] for name in names if self.has_standby or name != "machine_dead"}
@@ -115,21 +120,24 @@ class CoordinationSystem(System):
         if is_drift:
             clock = {"of": "leader", "rate": f"-{case.size}%"}
             faults.append({"at": write_duration(first_ns), "clock": clock})
-        duration = write_duration(last_ns + max(case.size, hold_ns) + 3 * self.timeout_ns + self.setup_ns)
+        duration = write_duration(last_ns + max(case.size, hold_ns) + self.watch_ns)
         return {"warm_up": "0s", "duration": duration, **values, "faults": faults}
 
     def early_end(self, case: FaultCase) -> dict[str, Any]:
         """Stop when the leader is replaced or, if a limit is sought, when it has lost its role.
 
-        A leader that survives is watched until the end. Delayed messages, or the timers of its servers, can
-        cost it the role long after the fault is over.
+        Delayed messages, or the timers of its servers, can cost a leader the role long after the fault is
+        over. Every survivor is therefore watched for `watch_ns`, however early in the run its fault ended.
         """
-        is_limit_sought = bool(FAULTS[case.fault].noun)
-        # A paused leader learns of its loss long after its successor was elected.
-        if is_limit_sought and case.fault != "pause":
-            return {"stop_when": {"event": "leader_lost"}}
         # Without `lasting`, the run would end at the instant of the recovery, which then would not count.
-        return {"stop_when": {"event": "leader_serves", "nth": 2, "lasting": "1ms"}}
+        successor = {"event": "leader_serves", "nth": 2, "lasting": "1ms"}
+        if not FAULTS[case.fault].noun:
+            return {"stop_when": successor}
+        return {
+            # A paused leader learns of its loss long after its successor was elected.
+            "stop_when": successor if case.fault == "pause" else {"event": "leader_lost"},
+            "stop_after_faults": write_duration(self.watch_ns),
+        }
 
 
 class ConsensusSystem(CoordinationSystem):
