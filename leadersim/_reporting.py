@@ -12,7 +12,9 @@ from analysis import sweep
 from analysis.result import Result
 from leadersim._arguments import checked
 from leadersim._run.drawing import draw
+from sim.interface import one_call
 from sim.syntax.trust import Trusted
+from sim.untrusted.files import follow_argument
 
 if TYPE_CHECKING:
     from analysis.tables.per_run import Source
@@ -21,7 +23,7 @@ if TYPE_CHECKING:
 
 @checked
 def read(
-    path: str | Path, *, leave_out: Collection[str] = (), trusted: Trusted = False
+    path: str | Path, *, leave_out: Collection[str] = (), trusted: Trusted | None = None
 ) -> Result | sweep.Sweep:
     """Load results that were saved by `Result.write`, `Sweep.save`, or the `out` option.
 
@@ -32,8 +34,9 @@ def read(
             the directory of a saved sweep.
         leave_out: Kinds of trace events to skip. A full trace loads much faster without the kind "noted",
             which protocols emit with `Host.note`.
-        trusted: Whether `Sweep.result` may import the modules and read the files that a saved scenario
-            names, as for `load`.
+        trusted: Pass True to let `Sweep.result` import the modules and read the files that a saved scenario
+            names, as for `load`, and to follow every symbolic link. By default, only the links in `path` may
+            lead out of their folders. With False, none may.
 
     Returns:
         A `Result` if the path holds one run, and otherwise a `Sweep`. Its summary is the same as when the
@@ -51,10 +54,12 @@ def read(
         ...     leadersim.read(directory).metrics["leader_changes"]
         1
     """
-    saved = sweep.read(Path(path), leave_out)
+    target = follow_argument(Path(path))
+    with one_call(trusted is True):
+        saved = sweep.read(target, leave_out)
     if isinstance(saved, Result):
         return saved
-    return replace(saved, rerun=partial(_rerun, trusted=trusted), draw=draw)
+    return replace(saved, rerun=partial(_rerun, trusted=trusted or False), draw=draw)
 
 
 def _rerun(values: Mapping[str, Any], seed: int, trace: Level, trusted: Trusted) -> Result:
@@ -65,7 +70,7 @@ def _rerun(values: Mapping[str, Any], seed: int, trace: Level, trusted: Trusted)
 
 
 @checked
-def report(source: Source, *, trusted: Trusted = False) -> str:
+def report(source: Source, *, trusted: Trusted | None = None) -> str:
     """Return a self-contained HTML report on one run, many runs or a comparison.
 
     The report on one run starts with the timeline and the verdict. It then describes what happened, how long

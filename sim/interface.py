@@ -1,4 +1,4 @@
-"""The user's call, of a public function or of the command: what it keeps, and how it names its arguments.
+"""The user's call, of a public function or of the command: what it keeps and trusts, and how it is worded.
 
 Errors and advice say `overrides` in Python, and `--set` on the command line.
 
@@ -25,6 +25,7 @@ call_cache: ContextVar[dict[object, Any]] = ContextVar("call_cache")
 
 Read it with `call_cache.get({})`, so that nothing is kept outside a call.
 """
+_trusts_links: ContextVar[bool] = ContextVar("trusts_links")
 
 
 class GivenArgument(str):
@@ -107,10 +108,27 @@ def command_line() -> Iterator[None]:
 
 
 @contextmanager
-def one_call() -> Iterator[None]:
-    """Give this block an empty `call_cache`, unless it is part of a call that has one."""
-    previous = call_cache.set(call_cache.get({}))
+def one_call(trusted: bool = True) -> Iterator[None]:
+    """Make this block a call of the user, or a part of the call that is under way.
+
+    The parts of a call share one `call_cache`. A call from Python trusts symbolic links, and the command does
+    so only after `trust_links`. A part can give up that trust, but never gain it.
+    """
+    is_caller_trusting = _trusts_links.get(not _is_command_line)
+    previous_trust = _trusts_links.set(trusted and is_caller_trusting)
+    previous_cache = call_cache.set(call_cache.get({}))
     try:
         yield
     finally:
-        call_cache.reset(previous)
+        call_cache.reset(previous_cache)
+        _trusts_links.reset(previous_trust)
+
+
+def trust_links() -> None:
+    """Follow every symbolic link for the rest of this call, as `--trust` asks."""
+    _trusts_links.set(True)
+
+
+def trusts_links() -> bool:
+    """Return whether a symbolic link may lead anywhere. Outside a call it may not."""
+    return _trusts_links.get(False)

@@ -38,6 +38,7 @@ from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, attempt_twice, not_deterministic
 from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
+from sim.interface import one_call
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
 from sim.scenario.model import write_warm_up
@@ -262,6 +263,7 @@ class Explanation(HasVerdict, Displayable):
         answer = replace(self._answer(), findings=self.incident.findings)
         return {"summary": self.incident._summary.as_dict(), **values, **answer.as_dict()}
 
+    @one_call()
     def write(self, path: Path | str) -> None:
         """Save the explanation as a document, or save a copy of the scenario without the irrelevant faults.
 

@@ -28,7 +28,7 @@ from leadersim._steps.replay import load_steps, replay
 from protocols import registry
 from sim.errors import ScenarioError, UserError
 from sim.faults.registry import fault_type
-from sim.interface import Argument
+from sim.interface import Argument, trusts_links
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
@@ -171,7 +171,7 @@ class Corpus:
     def _read(self, path: Path, is_users: bool = True) -> dict[str, Any]:
         """Return a file as a test case of the protocol. Raise UserError if it is invalid or unsuitable."""
         kind = FileKind.STEPS if detect_file_kind(path) is FileKind.STEPS else FileKind.SCENARIO
-        document = read_document(path, Trust(path.parent, path in self.scenarios and self.trusted), kind)
+        document = read_document(path, Trust(path.parent, trusts_links()), kind)
         if document.problems:
             raise ScenarioError(document.problems)
         block = document.values.get("protocol")

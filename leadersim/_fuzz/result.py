@@ -33,7 +33,7 @@ from leadersim._steps.replay import Replay
 from protocols import registry
 from sim.attempt import EXCEPTION
 from sim.errors import UserError
-from sim.interface import Argument, is_command_line
+from sim.interface import Argument, is_command_line, one_call
 from sim.shell import path_argument, quoted
 from sim.steps.file import has_steps
 from sim.syntax.yaml_document import to_yaml
@@ -213,6 +213,7 @@ class FuzzResult(HasVerdict, Displayable):
             **self._answer().as_dict(),
         }
 
+    @one_call()
     def write(self, path: Path | str) -> None:
         """Write the shrunk counterexample to a file, so that `leadersim run` can reproduce the failure.
 

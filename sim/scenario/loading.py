@@ -17,7 +17,7 @@ from protocols import registry as protocols
 from protocols.api import ProtocolSpec, find_main_timer, timer_fields
 from protocols.registry import BUILT_IN, SERVER_ELECTIONS
 from sim.errors import Problem, ScenarioError, UserError, reject_input
-from sim.interface import Argument
+from sim.interface import Argument, one_call
 from sim.scenario.common_settings import FULL_PATHS, derives_timers, expand_path, translate_nodes
 from sim.scenario.components import find_protocol, list_keys
 from sim.scenario.default_warm_up import choose_default_warm_up
@@ -453,6 +453,7 @@ def names() -> dict[str, FilePath]:
     return {path.relative_to(root).with_suffix("").as_posix(): path for path in library()}
 
 
+@one_call()
 def find(paths: str | FilePath | Sequence[str | FilePath]) -> list[FilePath]:
     """Resolve files, directories and names of built-in scenarios to scenario files.
 

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from sim.interface import Argument
 from sim.shell import find_modules
-from sim.untrusted.files import is_below, resolve
+from sim.untrusted.files import is_below, resolve_untrusted
 
 Trusted = bool | Collection[str]
 """Whether a scenario is trusted, or the modules (as `mine:SPEC`) and files that it may use."""
@@ -45,7 +45,7 @@ class Trust:
         if name not in find_modules(self._listed):
             self._require_trust(
                 f"'{target}' refers to Python code, and a scenario may run code only if you trust the "
-                "scenario"
+                f"scenario: {Argument.TRUSTED.given(True)}"
             )
 
     def file(self, name: str) -> Path:
@@ -56,14 +56,16 @@ class Trust:
         """
         path = (self.folder or Path()) / name
         try:
-            real = resolve(path, self.folder)
+            real = resolve_untrusted(path, self.folder)
         except OSError as error:
-            self._require_trust(f"{error.strerror}, or trust the scenario")
+            self._require_trust(str(error.strerror))
             real = Path(os.path.realpath(path))
         else:
-            if name not in self._listed and not (self.folder and is_below(real, resolve(self.folder))):
+            is_inside = self.folder and is_below(real, resolve_untrusted(self.folder))
+            if name not in self._listed and not is_inside:
                 self._require_trust(
-                    f"'{name}' is outside the scenario's folder, so it is read only if you trust the scenario"
+                    f"'{name}' is outside the scenario's folder, so it is read only if you trust the "
+                    f"scenario: {Argument.TRUSTED.given(True)}"
                 )
         self.files[name] = real
         # Messages name the file as the user did, unless links on the way had to be followed here.
@@ -71,5 +73,5 @@ class Trust:
 
     def _require_trust(self, refusal: str) -> None:
         if self.trusted is not True:
-            raise ValueError(f"{refusal}: {Argument.TRUSTED.given(True)}")
+            raise ValueError(refusal)
         self.used = True

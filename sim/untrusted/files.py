@@ -4,7 +4,8 @@ Any folder may be a stranger's checkout, so every function applies the same rule
 
 - A symbolic link is followed only if it leads to something below its root, and not into `.git`, where CI
   systems keep their credentials. The root is the folder that holds the link, unless the caller names a folder
-  above it. We therefore need not know where the stranger's files begin: no link leads out of them.
+  above it. We therefore need not know where the stranger's files begin: no link leads out of them. A user
+  who trusts the files lifts this rule for one call (see `sim.interface.one_call`).
 - Only regular files are opened or replaced. Opening a pipe or a device could block, or have effects.
 
 The files are assumed not to change between a check and their use.
@@ -27,6 +28,9 @@ from pathlib import Path
 from typing import BinaryIO
 
 from sim.errors import UserError
+from sim.interface import Argument, one_call, trusts_links
+
+_STREAMS = ("/dev/stdin", "/dev/stdout", "/dev/stderr", "/dev/fd")
 
 # Paths ----------------------------------------------------------------------------------------------
 
@@ -46,7 +50,23 @@ def keep_tilde(path: str | os.PathLike[str]) -> str:
     return str(Path(path).absolute()) if is_mistakable else os.fspath(path)
 
 
+def follow_argument(path: Path) -> Path:
+    """Return where a path leads, if it was passed from Python. The links below it remain untrusted."""
+    with one_call(), suppress(OSError):  # whoever reads the path reports a link that is refused
+        real = resolve(path)
+        if trusts_links() and real != Path(os.path.abspath(path)):
+            return real
+    return path
+
+
 def resolve(path: Path, root: Path | None = None) -> Path:
+    """Return the absolute path without symbolic links. Unless they are trusted, see `resolve_untrusted`."""
+    if trusts_links() and "\0" not in str(path):
+        return Path(os.path.realpath(path))
+    return resolve_untrusted(path, root)
+
+
+def resolve_untrusted(path: Path, root: Path | None = None) -> Path:
     """Return the absolute path without symbolic links. It need not exist.
 
     Args:
@@ -58,7 +78,7 @@ def resolve(path: Path, root: Path | None = None) -> Path:
     """
     if "\0" in str(path):
         raise OSError(errno.EINVAL, "its name has a null character")
-    real_root = None if root is None else resolve(root)
+    real_root = None if root is None else resolve_untrusted(root)
     real = Path(path.anchor) if path.is_absolute() else Path.cwd()
     for count, part in enumerate(path.parts, 1):
         if part == "..":
@@ -77,11 +97,13 @@ def _follow(link: Path, root: Path, shown: Path) -> Path:
         target = Path(os.path.realpath(link, strict=True))  # otherwise it stops resolving at a loop
         if is_below(target, root) or _is_users_own(link):
             return target
+    if str(link) in _STREAMS:  # trust would not help
+        raise OSError(errno.EINVAL, "it is a stream, and not a regular file")
     written = os.path.normpath(shown.parent / os.readlink(link))
     raise PermissionError(
         errno.EACCES,
         f"the symbolic link {shown} leads out of its folder, into .git or to nothing; "
-        f"remove it, or name its target {written} if you trust that",
+        f"if you trust it, pass {Argument.TRUSTED.given(True)} or name its target {written}",
     )
 
 
@@ -204,15 +226,19 @@ def walk(root: Path, is_wanted: Callable[[Path, bool], bool]) -> Iterator[Path]:
 
 
 @contextmanager
-def _prepare_change(path: Path) -> Iterator[Path]:
+def _prepare_change(path: Path, to_target: bool = True) -> Iterator[Path]:
     """Yield the place of a file that is to be created or replaced, and turn an OSError into a UserError.
 
-    If the file is itself a link, that place is the link and not its target.
+    If the file is itself a link, that place is the link, unless `to_target` is true and links are trusted.
     """
     try:
+        target = resolve(path)
         with suppress(FileNotFoundError):
-            _check_regular(resolve(path))
-        yield resolve(path.parent) / path.name
+            _check_regular(target)
+        if to_target and trusts_links():
+            yield target
+        else:
+            yield resolve(path.parent) / path.name
     except OSError as error:
         raise UserError(f"cannot write {path}: {error.strerror or error}") from error
 
@@ -270,7 +296,7 @@ def write_text(path: Path, text: str) -> None:
 
 def delete(path: Path) -> None:
     """Delete a file durably, if it exists. Raise UserError if that fails."""
-    with _prepare_change(path) as real:
+    with _prepare_change(path, to_target=False) as real:
         real.unlink(missing_ok=True)
         _sync_folder(real.parent)
 
@@ -323,7 +349,7 @@ def lock(path: Path) -> ExitStack:
         except NotImplementedError as error:
             raise UserError(f"cannot lock {path}: its file system has no locks") from error
         write_text(owner, f"process {os.getpid()} on {platform.node()}\n")
-        held.callback(real.with_name(owner.name).unlink, missing_ok=True)
+        held.callback((resolve(owner.parent) / owner.name).unlink, missing_ok=True)
         return held.pop_all()
 
 

@@ -20,6 +20,7 @@ from leadersim._cli.output.console import (
     json_of,
     read_duration,
     say,
+    trust_option,
 )
 from leadersim._cli.output.documents import check_out, is_document
 from leadersim._cli.output.progress import Line
@@ -91,6 +92,7 @@ def _duration(text: str) -> int:
 @click.option(
     "--jobs", type=click.IntRange(1, 1000), metavar="N", help="Number of processes. Default: one per core."
 )  # fmt: skip
+@trust_option("Follow symbolic links that lead out of their folders.", expose_value=False)
 @color_option
 def check(
     files: tuple[str, ...],

@@ -31,7 +31,7 @@ from leadersim._addons.check.readers import read
 from leadersim._addons.check.runner import ExperimentRunner
 from leadersim._addons.check.statements import join_settings, suggest_settings
 from leadersim._arguments import Overrides, checked
-from sim.interface import is_command_line
+from sim.interface import is_command_line, one_call
 from sim.shell import quoted
 from sim.syntax.quantities import positive_duration
 from sim.trace.wording import join_words
@@ -137,6 +137,7 @@ class Check(HasVerdict):
         """Return this result as a self-contained HTML page, with a chart of the failover times."""
         return html.page([self._overview()], self._screens(with_charts=True))
 
+    @one_call()
     def save(self, out: str | Path) -> list[Path]:
         """Save the scenarios that were simulated, in one directory per election, so that you can run them.
 

@@ -17,6 +17,7 @@ from leadersim._cli.output.console import (
     json_of,
     read_seed,
     rendered,
+    trust_option,
     warn,
 )
 from leadersim._cli.output.progress import Line
@@ -31,7 +32,7 @@ from sim.untrusted.files import check_writable
     help="Override a scenario value: --set network.loss=5%. May be repeated.",
 )  # fmt: skip
 @click.option("--protocol", metavar="NAME", help="Use another protocol. mine:SPEC loads SPEC from mine.py.")
-@click.option("--trust", is_flag=True, help="Allow the scenario to run its own code and to read any file.")
+@trust_option("Follow symbolic links, and allow the scenario to import code and read any file.")
 @click.option(
     "--out", "-o", "outs", metavar="FILE", multiple=True, type=UserPath(),
     help="Write the explanation (.html or .md), or a copy of the scenario that keeps only the faults "

@@ -24,6 +24,7 @@ from leadersim._cli.output.console import (
     read_seed,
     rendered,
     say,
+    trust_option,
     warn,
     worst,
 )
@@ -91,7 +92,7 @@ if TYPE_CHECKING:
 @click.option(
     "--scheduler", type=expand_home, metavar="ADDRESS|FILE", help="Run the test cases on this Dask cluster."
 )
-@click.option("--trust", is_flag=True, help="Allow each SCENARIO to import code and read any file.")
+@trust_option("Follow symbolic links, and allow each SCENARIO to import code and read any file.")
 @color_option
 def fuzz(
     protocol: str,

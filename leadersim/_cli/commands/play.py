@@ -13,7 +13,7 @@ from typing import TYPE_CHECKING
 import click
 
 from leadersim._cli.options import Request
-from leadersim._cli.output.console import Exit, color_option, read_names, read_seed, say
+from leadersim._cli.output.console import Exit, color_option, read_names, read_seed, say, trust_option
 from sim.errors import UserError
 
 if TYPE_CHECKING:
@@ -31,7 +31,7 @@ PORT = 8377
     "--protocol", "protocols", metavar="NAME", callback=read_names,
     help="Use another protocol. mine:SPEC loads SPEC from mine.py.",
 )  # fmt: skip
-@click.option("--trust", is_flag=True, help="Allow the scenario to import code and read any file.")
+@trust_option("Follow symbolic links, and allow the scenario to import code and read any file.")
 @click.option(
     "--port", type=click.IntRange(0, 65535), help=f"Port to listen on. Default: {PORT}, if it is free."
 )
