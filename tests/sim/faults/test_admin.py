@@ -59,7 +59,7 @@ def test_a_command_that_the_processes_do_not_support_is_an_error(
 
     (problem,) = refused.value.problems
     (name,) = command
-    told = f"a {protocol['name']} process with these settings does not support this admin command{hint}"
+    told = f"with these settings, {protocol['name']} does not support this admin command{hint}"
     assert (problem.line, problem.path, problem.message) == (7, f"faults.0.{name}", told)
 
 
