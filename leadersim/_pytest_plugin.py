@@ -50,6 +50,7 @@ _KEY = re.compile(r"^([^\s#-][^:\n]*):", re.MULTILINE)
 # `faults:` with an empty list, or with a list whose first item is a mapping, in flow or block style.
 _FAULT_LIST = re.compile(r"""^faults:\s*(\[\s*\]|[\[-]\s*(\{|\*|<<:\s|["']?\w+["']?:\s))""", re.MULTILINE)
 _ANCHOR = re.compile(r"(?<=[\s\[{,])&[\w-]+")
+_JSON_KEY = re.compile(r'"(protocol|duration)":')
 _VERSION = re.compile(r"^schema: +[0-9]+ *(#.*)?$", re.MULTILINE)
 _PROTOCOL_BLOCK = re.compile(r"^protocol:(.*(?:\n(?:[ \t#}].*)?$)*)", re.MULTILINE)
 _NAME = re.compile(r"""\bname["']?:\s+["']?([\w.:/-]+)|\A\s*["']?([\w.:/-]+)["']?\s*\Z""")
@@ -99,6 +100,7 @@ def _listed_files(config: pytest.Config) -> set[Path]:
     for pattern in config.getini("leadersim_scenarios"):
         matches = [config.rootpath / name for name in glob(pattern, root_dir=config.rootpath, recursive=True)]
         scenarios = {file.resolve() for match in matches for file in _find_yaml_files(match)}
+        scenarios |= {match.resolve() for match in matches if _is_json_scenario(match)}
         if not scenarios:
             message = f"leadersim_scenarios: {pattern!r} matches no YAML file in {config.rootpath}"
             raise pytest.UsageError(message)
@@ -116,6 +118,15 @@ def _find_yaml_files(path: Path, entered: tuple[Path, ...] = ()) -> Iterator[Pat
     elif path.resolve() not in entered:
         for child in path.iterdir():
             yield from _find_yaml_files(child, (*entered, path.resolve()))
+
+
+def _is_json_scenario(path: Path) -> bool:
+    """Return whether a file is a scenario in JSON. Like `leadersim run`, we look for none in a folder."""
+    if path.suffix.lower() != ".json":
+        return False
+    from sim.untrusted.file_kinds import FileKind, detect_file_kind
+
+    return detect_file_kind(path.resolve()) is FileKind.SCENARIO
 
 
 def _is_selected(file: Path, config: pytest.Config) -> bool:
@@ -162,7 +173,8 @@ class _Collector:
 
     def pytest_collect_file(self, file_path: Path, parent: pytest.Collector) -> ScenarioFile | None:
         """Collect the files that `leadersim_scenarios` names, or without it those that are recognised."""
-        if file_path.suffix.lower() not in _SUFFIXES:
+        is_named = parent.session.isinitpath(file_path)
+        if file_path.suffix.lower() not in _SUFFIXES and not (is_named and _is_json_scenario(file_path)):
             return None
         is_scenario = file_path.resolve() in self._listed if self._listed else self._recognises(file_path)
         self._found_any |= is_scenario
@@ -250,7 +262,7 @@ def _to_plain_style(text: str) -> str:
     try:
         values = parse(text, "").values
     except ScenarioError:
-        return _ANCHOR.sub("", text)
+        return _JSON_KEY.sub(r"\n\1:", _ANCHOR.sub("", text))
     return "\n".join(f"{key}: {to_flow_style(value)}" for key, value in values.items())
 
 

@@ -274,7 +274,8 @@ def _check(on: ActiveFault, process: api.Process) -> None:
 
 def advise_on_command(fault: Fault, parameters: object) -> str:
     """Return what to append to the error for an admin command that a protocol does not support."""
-    return f"; it needs protocol.{fault.enabled_by}" if hasattr(parameters, fault.enabled_by) else fault.hint
+    settings = [setting.name for setting in api.public_fields(parameters)]
+    return f"; it needs protocol.{fault.enabled_by}" if fault.enabled_by in settings else fault.hint
 
 
 def supports(process: api.Process, command: object) -> bool:

@@ -51,7 +51,7 @@ def read_document(path: str | FilePath, trust: Trust, kind: FileKind = FileKind.
     if not name.isprintable():  # the name appears in every error message
         raise reject_input(ascii(name), "cannot be read: its name is not printable")
     try:
-        file = trust.file(FilePath(path).name)
+        file = trust.file(FilePath(path).name, is_argument=True)
         data = read_file(file, documents.SIZE_MAX)
     except (OSError, ValueError) as error:
         reason = error.strerror if isinstance(error, OSError) else str(error)
@@ -140,7 +140,7 @@ def _apply_overrides(context: Context, overrides: Sequence[str]) -> None:
 def _validate(cls: type[M], context: Context) -> M:
     def validate_values(values: Mapping[str, object], context: Context) -> M:
         _expand_shorthand(context.document)  # a correction may have renamed a block
-        raise_all(_find_misplaced_keys(values, keys_of(cls)))
+        raise_all(_find_misplaced_keys(context.document, keys_of(cls)))
         return cls.model_validate(values, context=context)
 
     return validate_document(context, validate_values)
@@ -171,10 +171,12 @@ def _expand_shorthand(document: Document) -> None:
         document.values["expect"] = key_by_metric(document.values["expect"])
 
 
-def _find_misplaced_keys(values: Mapping[str, object], known: Collection[str]) -> Iterator[Mistake]:
+def _find_misplaced_keys(document: Document, known: Collection[str]) -> Iterator[Mistake]:
     """Yield a mistake for each top-level key that belongs in a block, or on the command line."""
     # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
     blocks = set(known) - {"nodes"}
+    values = document.values
+    with_anchors = {path[0] for path, anchor in document.anchors.items() if path and anchor}
     for key, value in values.items():
         is_node_count = key == "nodes" and type(value) is int
         if (key in known and not is_node_count) or blocks.intersection(find_synonyms(key)):
@@ -192,6 +194,8 @@ def _find_misplaced_keys(values: Mapping[str, object], known: Collection[str]) -
         elif nested := _find_nested_key(key, values):
             text = f"this key does not belong at the top level; did you mean '{nested}'?"
             yield WrongKey(text, *nested.split(".")).at(key)
+        elif key in with_anchors and not find_meant(key, known):
+            yield BadKey(f"unknown key '{key}'; put each anchor where its value is first used").at(key)
 
 
 def _explain_unmodelled(key: str, values: Mapping[str, object]) -> str:

@@ -12,7 +12,7 @@ from pathlib import Path
 
 from sim.interface import Argument
 from sim.shell import find_modules
-from sim.untrusted.files import is_below, resolve_untrusted
+from sim.untrusted.files import RefusedLink, is_below, resolve_untrusted
 
 Trusted = bool | Collection[str]
 """Whether a scenario is trusted, or the modules (as `mine:SPEC`) and files that it may use."""
@@ -48,8 +48,8 @@ class Trust:
                 f"scenario: {Argument.TRUSTED.given(True)}"
             )
 
-    def file(self, name: str) -> Path:
-        """Return the path from which to read a file that the scenario names.
+    def file(self, name: str, is_argument: bool = False) -> Path:
+        """Return the path from which to read a file that the scenario names, or the user (`is_argument`).
 
         Raises:
             ValueError: The file may not be read.
@@ -58,7 +58,10 @@ class Trust:
         try:
             real = resolve_untrusted(path, self.folder)
         except OSError as error:
-            self._require_trust(str(error.strerror))
+            refusal = str(error.strerror)
+            if isinstance(error, RefusedLink) and not is_argument:
+                refusal = error.problem
+            self._require_trust(refusal)
             real = Path(os.path.realpath(path))
         else:
             is_inside = self.folder and is_below(real, resolve_untrusted(self.folder))

@@ -360,7 +360,9 @@ class _Builder:
             event = next(self._events)
         assert isinstance(event, yaml.ScalarEvent | yaml.CollectionStartEvent)
         if event.tag is not None:
-            self._refuse(event, path, f"found the tag {event.tag}; put text that begins with ! in quotes")
+            self._refuse(
+                event, path, f"found the tag {event.tag}; remove it, or put text that begins with ! in quotes"
+            )
         return event
 
     def _check_depth(self, event: yaml.Event, path: Path, depth: int) -> None:

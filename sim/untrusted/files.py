@@ -32,6 +32,22 @@ from sim.interface import Argument, one_call, trusts_links
 
 _STREAMS = ("/dev/stdin", "/dev/stdout", "/dev/stderr", "/dev/fd")
 
+
+class RefusedLink(PermissionError):
+    """A symbolic link that is not followed without trust.
+
+    Attributes:
+        problem: The message without the advice to name the target, which suits only the user's own path.
+    """
+
+    def __init__(self, link: Path, target: str) -> None:
+        self.problem = (
+            f"the symbolic link {link} leads out of its folder, into .git or to nothing; remove it or, if "
+            f"you trust it, pass {Argument.TRUSTED.given(True)}"
+        )
+        super().__init__(errno.EACCES, f"{self.problem} or name its target {target}")
+
+
 # Paths ----------------------------------------------------------------------------------------------
 
 
@@ -99,12 +115,7 @@ def _follow(link: Path, root: Path, shown: Path) -> Path:
             return target
     if str(link) in _STREAMS:  # trust would not help
         raise OSError(errno.EINVAL, "it is a stream, and not a regular file")
-    written = os.path.normpath(shown.parent / os.readlink(link))
-    raise PermissionError(
-        errno.EACCES,
-        f"the symbolic link {shown} leads out of its folder, into .git or to nothing; "
-        f"if you trust it, pass {Argument.TRUSTED.given(True)} or name its target {written}",
-    )
+    raise RefusedLink(shown, os.path.normpath(shown.parent / os.readlink(link)))
 
 
 def _is_users_own(link: Path) -> bool:

@@ -267,9 +267,19 @@ def test_scenarios_are_collected_in_every_form_of_yaml_that_run_accepts(folder: 
         (folder / f"{name}.yaml").write_text(text)
         leadersim.load(folder / f"{name}.yaml")
     (folder / "wrong-alias.yaml").write_text(head + "faults: &f\n  - *unknown")
+    (folder / "wrong-json.yaml").write_text(json.dumps(values).removesuffix("}"))
     done = pytest_in(folder, "--continue-on-collection-errors")
 
     assert f"{len(texts)} passed, 1 error" in done.stdout, done.stdout
+    assert "wrong-json.yaml: not recognised as a scenario" in done.stdout
+
+
+def test_a_json_file_is_collected_if_it_is_named(folder: Path) -> None:
+    (folder / "toy.json").write_text(json.dumps(yaml.safe_load(GOOD)))
+    (folder / "other.json").write_text('{"name": "other"}')
+
+    assert "1 passed" in pytest_in(folder, "toy.json").stdout
+    assert "1 passed in" in pytest_in(folder, "-o", "leadersim_scenarios=*.json").stdout
 
 
 @pytest.mark.parametrize("pattern", ["safety", "./safety/**/*.yaml"])

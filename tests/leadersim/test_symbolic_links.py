@@ -105,3 +105,10 @@ def test_read_follows_the_links_within_a_saved_result_only_with_trust(disk: Path
     assert isinstance(leadersim.read("saved", trusted=True), leadersim.Result)
     with pytest.raises(LeadersimError, match="leads out of its folder"):
         leadersim.read("saved")
+
+
+def test_the_target_of_a_data_file_is_not_suggested_because_it_would_be_refused_too() -> None:
+    Path("data.yaml").write_text(SCENARIO + "disk: {fsync: {empirical: out/fsync.csv}}\n")
+
+    with pytest.raises(LeadersimError, match=r"pass trusted=True$"):
+        leadersim.load("data.yaml", trusted=False)

@@ -45,6 +45,7 @@ def test_a_transfer_whose_target_matches_no_node_has_no_effect() -> None:
         ({"name": "raft"}, {"transfer": "leader"}, "; it needs protocol.leadership_transfer"),
         ({"name": "consul-lock"}, {"transfer": "leader"}, "; to shut a leader down gracefully, use `stop`"),
         ({"name": "raft"}, {"members": {"remove": "n3"}}, "; it needs protocol.membership"),
+        ({"name": "etcd"}, {"members": {"remove": "s3"}}, ""),
         ({"name": "kubernetes"}, {"campaign": "a contender"}, ""),
         ({"name": "etcd"}, {"campaign": ["s1", "n1"]}, ""),
     ],

@@ -126,6 +126,7 @@ def test_a_corrected_line_loses_no_anchor_or_alias(lines: str, corrected: list[s
         ("- {at: 1s, pause: n1, for: 1s}\n- {at: 5s, crash: n1, process: x}", ":5:32: faults.1.process: "),
         ("protocol: lease\nfaults:\n- {at: 5s, wipe: leader}", ":4:18: faults.0.wipe: "),
         ("stop_when: {event: request_sent}", "stop_when.event: this event exists only when you test"),
+        ("x-common: {slow: &slow 9ms}", "x-common: unknown key 'x-common'; put each anchor where"),
         ("- {at: 5s, restart: n1}", "use `crash` with `for`"),
         (
             "network: {jitter: 9ms, regions: {place: {all: a}, matrix: {a: {a: 2ms}}}}",
