@@ -50,6 +50,7 @@ _KEY = re.compile(r"^([^\s#-][^:\n]*):", re.MULTILINE)
 # `faults:` with an empty list, or with a list whose first item is a mapping, in flow or block style.
 _FAULT_LIST = re.compile(r"""^faults:\s*(\[\s*\]|[\[-]\s*(\{|\*|<<:\s|["']?\w+["']?:\s))""", re.MULTILINE)
 _ANCHOR = re.compile(r"(?<=[\s\[{,])&[\w-]+")
+_NOT_PLAIN = re.compile(rf"{_ANCHOR.pattern}|<<|^\{{", re.MULTILINE)  # also a merge key, or outer braces
 _JSON_KEY = re.compile(r'"(protocol|duration)":')
 _VERSION = re.compile(r"^schema: +[0-9]+ *(#.*)?$", re.MULTILINE)
 _PROTOCOL_BLOCK = re.compile(r"^protocol:(.*(?:\n(?:[ \t#}].*)?$)*)", re.MULTILINE)
@@ -251,7 +252,8 @@ def _to_plain_style(text: str) -> str:
     JSON, for example, is valid YAML too. Most files need no change, and are not parsed.
     """
     may_be_scenario = "protocol" in text and ("duration" in text or "steps" in text)
-    is_plain = _PROTOCOL_BLOCK.search(text) and not _ANCHOR.search(text) and "<<" not in text
+    has_plain_keys = _read_protocol_name(text) and {"duration", "steps"}.intersection(_KEY.findall(text))
+    is_plain = has_plain_keys and not _NOT_PLAIN.search(text)
     if is_plain or not may_be_scenario:
         return text
     try:
@@ -260,19 +262,27 @@ def _to_plain_style(text: str) -> str:
     except ImportError:  # with an editable installation, the suite's own package `sim` hides ours
         return text
     try:
-        values = parse(text, "").values
+        document = parse(text, "")
     except ScenarioError:
         return _JSON_KEY.sub(r"\n\1:", _ANCHOR.sub("", text))
-    return "\n".join(f"{key}: {to_flow_style(value)}" for key, value in values.items())
+    # A key that only holds anchors, such as `x-defaults`, is a mistake that must not hide the scenario.
+    holders = {path[0] for path in document.anchors if path} - SCENARIO_KEYS - {"steps"}
+    lines = [f"{key}: {to_flow_style(value)}" for key, value in document.values.items() if key not in holders]
+    return "\n".join(lines)
+
+
+def _read_protocol_name(text: str) -> str:
+    """Return the name in the text's `protocol:`, or "" if none is found."""
+    block = _PROTOCOL_BLOCK.search(text)
+    match = block and _NAME.search(re.sub("#.*", "", block[1]))
+    return (match[1] or match[2]) if match else ""
 
 
 def _names_protocol(text: str) -> bool:
     """Return whether the text's `protocol:` is `module:Attribute` or a known name, allowing for a typo."""
-    block = _PROTOCOL_BLOCK.search(text)
-    match = block and _NAME.search(re.sub("#.*", "", block[1]))
-    if not match:
+    name = _read_protocol_name(text)
+    if not name:
         return False
-    name = match[1] or match[2]
     if ":" in name:
         return all(part.isidentifier() for part in re.split("[.:]", name))
     try:

@@ -36,7 +36,7 @@ def read(
             which protocols emit with `Host.note`.
         trusted: Pass True to let `Sweep.result` import the modules and read the files that a saved scenario
             names, as for `load`, and to follow every symbolic link. By default, only the links in `path` may
-            lead out of their folders. With False, none may.
+            lead out of their folders. With False or a list, none may.
 
     Returns:
         A `Result` if the path holds one run, and otherwise a `Sweep`. Its summary is the same as when the

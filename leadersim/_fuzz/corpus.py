@@ -171,6 +171,7 @@ class Corpus:
     def _read(self, path: Path, is_users: bool = True) -> dict[str, Any]:
         """Return a file as a test case of the protocol. Raise UserError if it is invalid or unsuitable."""
         kind = FileKind.STEPS if detect_file_kind(path) is FileKind.STEPS else FileKind.SCENARIO
+        # This only reads the file. What the scenario may use is decided when it is built.
         document = read_document(path, Trust(path.parent, trusts_links()), kind)
         if document.problems:
             raise ScenarioError(document.problems)

@@ -71,8 +71,8 @@ def load(
             protocol settings in the file that the new protocol does not have are left out and listed in
             `Scenario.dropped`.
         trusted: Pass False for a file from an untrusted source. The scenario may then not import modules or
-            read files outside its directory. Pass a list such as `["mine:SPEC"]` to allow only what is
-            listed.
+            read files outside its directory, and no symbolic link may lead out of its folder. Pass a list
+            such as `["mine:SPEC"]` to allow only what is listed.
 
     Returns:
         The validated scenario.

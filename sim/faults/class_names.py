@@ -8,13 +8,16 @@ run with several of them.
 
 from __future__ import annotations
 
+import sys
 from collections.abc import Iterator
 from dataclasses import is_dataclass
+from functools import lru_cache
 from typing import Annotated
 
 from pydantic import Field
 
 from protocols import registry as protocols
+from sim.interface import call_cache
 from sim.syntax.base import nearest
 from sim.syntax.mistakes import Mistake
 from sim.trace.records import kind_of
@@ -30,8 +33,13 @@ _known: dict[str, bool] = {}
 def find_unknown_class(key: str, name: str | None) -> Iterator[Mistake]:
     """Yield a mistake if `name`, which is the value of `key`, is given but names no class."""
     if name and not _exists(name):
-        likely = sorted(known for known, is_data in _known.items() if is_data)
-        yield Mistake(f"unknown {key} '{name}'{nearest(name, likely)}").at(key)
+        yield Mistake(f"unknown {key} '{name}'{_suggest(name, len(_known))}").at(key)
+
+
+@lru_cache(maxsize=1000)
+def _suggest(name: str, known_count: int) -> str:
+    """Return the end of the error for an unknown name. `known_count` renews it when classes are found."""
+    return nearest(name, sorted(known for known, is_data in _known.items() if is_data))
 
 
 def _exists(name: str) -> bool:
@@ -46,6 +54,12 @@ def _exists(name: str) -> bool:
 
 
 def _scan_classes() -> None:
+    # A scan is slow, and a scenario may have thousands of unknown names. Within one call of the user, only
+    # an import brings new classes.
+    scans = call_cache.get({})
+    if scans.get(_scan_classes) == len(sys.modules):
+        return
+    scans[_scan_classes] = len(sys.modules)
     for cls in _walk_subclasses(object):
         _known[kind_of(cls)] = _known.get(kind_of(cls)) or is_dataclass(cls)
 

@@ -167,10 +167,10 @@ class Trigger(Model):
     @model_validator(mode="after")
     def _check_keys(self, info: ValidationInfo[Context]) -> Self:
         raise_all(Mistake(text).at(key) for key, text in self._find_misfits())
-        raise_all(self._find_obstacles(info.context))
+        raise_all(self._find_impossible_keys(info.context))
         return self
 
-    def _find_obstacles(self, context: Context) -> Iterator[Mistake]:
+    def _find_impossible_keys(self, context: Context) -> Iterator[Mistake]:
         """Yield a mistake for each reason why the scenario's protocol can never have this event."""
         spec = context.protocol
         if spec is None or spec.is_hosted:  # the classes of a program are loaded in another process

@@ -361,7 +361,9 @@ class _Builder:
         assert isinstance(event, yaml.ScalarEvent | yaml.CollectionStartEvent)
         if event.tag is not None:
             self._refuse(
-                event, path, f"found the tag {event.tag}; remove it, or put text that begins with ! in quotes"
+                event,
+                path,
+                f"found the tag {event.tag[:60]}; remove it, or put text that begins with ! in quotes",
             )
         return event
 

@@ -67,7 +67,7 @@ def keep_tilde(path: str | os.PathLike[str]) -> str:
 
 
 def follow_argument(path: Path) -> Path:
-    """Return where a path leads, if it was passed from Python. The links below it remain untrusted."""
+    """Return where a path from Python leads, for a caller that will then read it without trusting links."""
     with one_call(), suppress(OSError):  # whoever reads the path reports a link that is refused
         real = resolve(path)
         if trusts_links() and real != Path(os.path.abspath(path)):

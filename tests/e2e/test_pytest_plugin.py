@@ -259,6 +259,9 @@ def test_scenarios_are_collected_in_every_form_of_yaml_that_run_accepts(folder: 
         "merge": head + "faults:\n  - <<: {crash: leader}\n    at: 1s",
         "alias": "title: &p raft\nduration: 2s\nprotocol: *p",
         "top-merge": "<<: {duration: 2s, protocol: raft}\nseed: 1",
+        "compact": 'duration: 2s\nprotocol: {"name":"raft"}\nseed: 1',
+        "explicit": "? duration\n: 2s\nprotocol: raft\nseed: 1",
+        "braces": "{\nprotocol: {name: raft},\nduration: 2s, seed: 1\n}",
         "json": json.dumps(values, indent=2),
         "dumped": yaml.safe_dump(values, default_flow_style=True),
         "indented": textwrap.indent(yaml.safe_dump(values), "  "),
@@ -267,10 +270,11 @@ def test_scenarios_are_collected_in_every_form_of_yaml_that_run_accepts(folder: 
         (folder / f"{name}.yaml").write_text(text)
         leadersim.load(folder / f"{name}.yaml")
     (folder / "wrong-alias.yaml").write_text(head + "faults: &f\n  - *unknown")
+    (folder / "wrong-holder.yaml").write_text(head + "x-crash: &c {at: 1s, crash: n1}\nfaults: [*c]")
     (folder / "wrong-json.yaml").write_text(json.dumps(values).removesuffix("}"))
     done = pytest_in(folder, "--continue-on-collection-errors")
 
-    assert f"{len(texts)} passed, 1 error" in done.stdout, done.stdout
+    assert f"{len(texts)} passed, 2 errors" in done.stdout, done.stdout
     assert "wrong-json.yaml: not recognised as a scenario" in done.stdout
 
 

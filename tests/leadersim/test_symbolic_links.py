@@ -112,3 +112,9 @@ def test_the_target_of_a_data_file_is_not_suggested_because_it_would_be_refused_
 
     with pytest.raises(LeadersimError, match=r"pass trusted=True$"):
         leadersim.load("data.yaml", trusted=False)
+
+
+def test_check_can_be_told_not_to_trust_links() -> None:
+    (finding,) = leadersim.check("etcd.yml", detail="findings", trusted=False).findings
+
+    assert finding.code == "unreadable-file"

@@ -239,6 +239,7 @@ def check(
     replicas: int | None = None,
     health_check: str | None = None,
     jobs: int | None = None,
+    trusted: bool = True,
 ) -> Check:
     """Find mistakes in configuration files and simulate the elections they configure, like `leadersim check`.
 
@@ -271,6 +272,8 @@ def check(
         health_check: The interval at which the clients of Patroni or Sentinel ask for the primary, such as
             "3s". By default they stay with a primary as long as it confirms their writes.
         jobs: The number of processes. The default is one for each core.
+        trusted: Pass False for files from an untrusted source, so that no symbolic link may lead out of its
+            folder.
 
     Returns:
         A `Check` with the verdict and the findings. If a file cannot be read, or a required timer or cluster

@@ -226,3 +226,9 @@ def test_aliases_may_expand_a_file_up_to_its_size_limit() -> None:
     assert read(tenth + f"b: [{'*x,' * 9}]").problems == []
     with pytest.raises(ScenarioError, match="1 MiB"):
         read(tenth + f"b: [{'*x,' * 10}]")
+
+
+def test_aliases_do_not_multiply_a_long_tag_in_the_errors() -> None:
+    problems = read(f"a: &x !{'t' * 10_000} 1\nb: *x").problems
+
+    assert max(len(problem.message) for problem in problems) < 200
