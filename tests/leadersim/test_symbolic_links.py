@@ -70,7 +70,7 @@ def test_the_replay_command_keeps_the_trust_that_a_link_needs() -> None:
 
 
 def test_trust_is_not_suggested_for_a_stream(capsys: pytest.CaptureFixture[str]) -> None:
-    assert status(["run", "/dev/stdin"]) == 2
+    assert status(["run", "/dev/fd/0"]) == 2
     assert "--trust" not in capsys.readouterr().err
 
 
@@ -79,7 +79,6 @@ CALLS: dict[str, Callable[[], object]] = {
     "read": lambda: leadersim.read("saved"),
     "report": lambda: leadersim.report("saved"),
     "tables": lambda: sweeps("saved"),
-    "check": lambda: leadersim.check("etcd.yml", detail="findings").save("out/check"),
     "sweep": lambda: leadersim.sweep("tests/", seeds=2, jobs=1, out="out/sweep").save("out/copy"),
     "write": lambda: leadersim.run("s.yaml").write("out/run"),
 }
@@ -114,7 +113,8 @@ def test_the_target_of_a_data_file_is_not_suggested_because_it_would_be_refused_
         leadersim.load("data.yaml", trusted=False)
 
 
-def test_check_can_be_told_not_to_trust_links() -> None:
-    (finding,) = leadersim.check("etcd.yml", detail="findings", trusted=False).findings
+@pytest.mark.parametrize("trusted", [True, False])
+def test_check_can_be_told_not_to_trust_links(trusted: bool) -> None:
+    findings = leadersim.check("etcd.yml", detail="findings", trusted=trusted).findings
 
-    assert finding.code == "unreadable-file"
+    assert ("unreadable-file" in [finding.code for finding in findings]) is not trusted

@@ -7,7 +7,7 @@ Each case takes a number of rounds and yields measurements, of which there are t
   by a third, so this fails only at three times its baseline.
 - A plain `Measurement` is only printed. That is for wall times, and for whatever else the machine decides.
 
-A baseline is what version 7.0 measured. If a change costs more on purpose, raise the baseline in its commit.
+A baseline is what version 7.1 measured. If a change costs more on purpose, raise the baseline in its commit.
 """
 
 from __future__ import annotations
@@ -144,7 +144,7 @@ def raft_switches(rounds: int) -> Iterator[Measurement]:
         {"plain": partial(simulate, plain, 1), "switches": partial(simulate, with_switches, 1)}, rounds
     )
     ratio = timings.ratio("switches", "plain")
-    yield cpu_ratio("pre-vote and CheckQuorum / without, 100 writes/s", ratio, baseline=1.06)
+    yield cpu_ratio("pre-vote and CheckQuorum / without, 100 writes/s", ratio, baseline=1.04)
 
 
 def demo_events(rounds: int) -> Iterator[Measurement]:
@@ -152,7 +152,7 @@ def demo_events(rounds: int) -> Iterator[Measurement]:
     before = run_limits.events()
     runs = leadersim.compare("comparison", ["raft", "lease", "zookeeper"], seeds=15, jobs=1).runs
     events = run_limits.events() - before
-    yield count("events in a run of the demo", events / len(runs), baseline=4_935)
+    yield count("events in a run of the demo", events / len(runs), baseline=5_270)
 
 
 def calls(rounds: int) -> Iterator[Measurement]:
@@ -165,11 +165,11 @@ def calls(rounds: int) -> Iterator[Measurement]:
         faults=[{"at": "60s", "crash": "leader"}],
     )
     simulation, verdict = _count_calls(crash_trial())
-    yield count("calls to simulate a crash trial of Raft", simulation, baseline=18_760)
-    yield count("calls for its verdict (Raft)", verdict, baseline=3_891)
+    yield count("calls to simulate a crash trial of Raft", simulation, baseline=18_155)
+    yield count("calls for its verdict (Raft)", verdict, baseline=3_889)
     simulation, verdict = _count_calls(kubernetes)
-    yield count("calls to simulate two minutes of Kubernetes", simulation, baseline=85_215)
-    yield count("calls for its verdict (Kubernetes)", verdict, baseline=3_834)
+    yield count("calls to simulate two minutes of Kubernetes", simulation, baseline=83_757)
+    yield count("calls for its verdict (Kubernetes)", verdict, baseline=3_829)
 
 
 def _count_calls(document: Mapping[str, Any]) -> tuple[float, float]:
@@ -207,7 +207,7 @@ def services(rounds: int) -> Iterator[Measurement]:
         {name: partial(simulate, layout.scenario, 1, "off") for name, layout in layouts.items()}, rounds
     )
     # The members of etcd-cluster use TCP, which acknowledges every message.
-    for name, baseline in ("etcd's Raft", 4.5), ("etcd", 1.6), ("ZooKeeper", 0.5):
+    for name, baseline in ("etcd's Raft", 4.4), ("etcd", 1.5), ("ZooKeeper", 0.6):
         yield cpu_ratio(f"idle {name} / idle Raft", timings.ratio(name, "Raft"), baseline)
 
 
@@ -244,9 +244,9 @@ def command_line(rounds: int) -> Iterator[Measurement]:
         "long": ("-m", "leadersim", "run", str(LONG_LEADER_CRASH)),
     }
     turns = Turns({name: partial(_python, *words) for name, words in commands.items()}, rounds, _children_s)
-    yield cpu_ratio("leadersim --help / starting Python", turns.ratio("help", "python"), baseline=5.4)
+    yield cpu_ratio("leadersim --help / starting Python", turns.ratio("help", "python"), baseline=4.9)
     yield cpu_ratio(
-        "run leader-crash / importing its libraries", turns.ratio("short", "libraries"), baseline=1.7
+        "run leader-crash / importing its libraries", turns.ratio("short", "libraries"), baseline=2.0
     )
     yield Measurement("run leader-crash-30s / importing its libraries", turns.ratio("long", "libraries"))
 
@@ -262,7 +262,7 @@ def check(rounds: int) -> Iterator[Measurement]:
         "zoo.cfg": "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2",
         "consul.hcl": "server = true",
     }
-    baselines = {"etcd.conf.yml": 10, "kubernetes.yaml": 9, "zoo.cfg": 5, "consul.hcl": 21}
+    baselines = {"etcd.conf.yml": 8.7, "kubernetes.yaml": 8.2, "zoo.cfg": 4.3, "consul.hcl": 15}
     with tempfile.TemporaryDirectory() as folder, patch.dict(os.environ, LEADERSIM_CACHE_DIR=folder):
         for name, text in files.items():
             Path(folder, name).write_text(text)
@@ -362,18 +362,18 @@ def make_cluster(protocol: str, fault: object, nodes: int) -> dict[str, Any]:
 
 def many_nodes(rounds: int) -> Iterator[Measurement]:
     """The leader of a large cluster fails, or nearly half of its nodes do."""
-    for protocol, baseline in ("raft", 1.38), ("lease", 1.02), ("zookeeper", 1.13):
+    for protocol, baseline in ("raft", 1.38), ("lease", 1.02), ("zookeeper", 1.12):
         crashed = partial(make_cluster, protocol, _CRASH)
         yield from measure_growth(f"nodes of {protocol}", crashed, 1000, baseline)
     isolated = partial(make_cluster, "raft", {"at": "2s", "isolate": "leader"})
-    yield from measure_growth("nodes, one is isolated", isolated, 1000, baseline=1.37)
+    yield from measure_growth("nodes, one is isolated", isolated, 1000, baseline=1.36)
     minority = partial(make_cluster, "raft", {"at": "2s", "crash": "minority", "for": "5s"})
-    yield from measure_growth("nodes, a minority crashes", minority, 200, baseline=1.05)
+    yield from measure_growth("nodes, a minority crashes", minority, 200, baseline=1.04)
 
 
 def memory_of_many_nodes(rounds: int) -> Iterator[Measurement]:
     """The most memory that Python's objects take during a failover among 1,000 nodes."""
-    for protocol, baseline in ("raft", 50.4), ("lease", 60.0), ("zookeeper", 59.3):
+    for protocol, baseline in ("raft", 50.1), ("lease", 60.2), ("zookeeper", 58.8):
         _run_and_describe(make_cluster(protocol, _CRASH, nodes=3))  # imports do not count
         peak = _trace_peak(partial(_run_and_describe, make_cluster(protocol, _CRASH, nodes=1000)))
         yield count(f"memory for 1,000 nodes of {protocol}, MB", peak / 1e6, baseline)
@@ -398,7 +398,7 @@ def drags(rounds: int) -> Iterator[Measurement]:
     setup = playground.start()["setup"]
     run = Turns({"run": lambda: playground.draw(setup), "trials": _ten_trials()}, rounds)
     yield cpu_ratio(
-        "run and drawing for the page / crash trial", run.ratio("run", "trials") * 10, baseline=20
+        "run and drawing for the page / crash trial", run.ratio("run", "trials") * 10, baseline=23
     )
     if find_spec("playwright") is None or CHROMIUM is None:
         print("drags: left out, there is no browser (make -C page browser)", file=sys.stderr)
@@ -437,7 +437,7 @@ def sweep(rounds: int) -> Iterator[Measurement]:
             _ = result.verdict, dict(result.metrics)
 
     timings = Turns({"loop": loop, "sweep": lambda: _sweep(runs)}, rounds)
-    yield cpu_ratio("sweep on one core / plain loop", timings.ratio("sweep", "loop"), baseline=0.85)
+    yield cpu_ratio("sweep on one core / plain loop", timings.ratio("sweep", "loop"), baseline=0.83)
 
 
 def _sweep(runs: int, jobs: int = 1, **more: Any) -> None:
@@ -603,7 +603,7 @@ def fuzzing_on_many_cores(rounds: int) -> Iterator[Measurement]:
     """The speed-up of the default search of Raft, calculated from the CPU time of its test cases."""
     pool = ModelledPool(64)
     FuzzSearch(FuzzTarget("raft"), 0, FuzzStats()).run(SearchLimits(), pool)
-    yield cpu_ratio("fuzz raft on 64 modelled workers / on one", 1 / pool.speed_up, baseline=0.05)
+    yield cpu_ratio("fuzz raft on 64 modelled workers / on one", 1 / pool.speed_up, baseline=0.06)
 
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
