@@ -467,7 +467,7 @@ def analysis(rounds: int) -> Iterator[Measurement]:
             "analyse": partial(large_sweep.analyse, folder),
         }
         timings = Turns(variants, min(rounds, 3), time.process_time)
-    yield cpu_ratio("analysing a million rows / reading them", timings.ratio("analyse", "read"), baseline=5.9)
+    yield cpu_ratio("analysing a million rows / reading them", timings.ratio("analyse", "read"), baseline=7.9)
     peak_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
     yield Measurement("memory of this process so far, MB", peak_mb)
 
@@ -477,8 +477,8 @@ def collecting(rounds: int) -> Iterator[Measurement]:
     if sys.platform != "linux":
         print("collecting: left out, it reads the peak memory from Linux's /proc", file=sys.stderr)
         return
-    yield from _measure_collecting("collecting", is_saved=False, baseline_percent=1.0)
-    yield from _measure_collecting("collecting and saving", is_saved=True, baseline_percent=1.5)
+    yield from _measure_collecting("collecting", is_saved=False, baseline_percent=0.7)
+    yield from _measure_collecting("collecting and saving", is_saved=True, baseline_percent=1.1)
 
 
 def _measure_collecting(what: str, is_saved: bool, baseline_percent: float) -> Iterator[Measurement]:
