@@ -313,6 +313,7 @@ class Session:
         self._done = done
         self.lease: LeaseId = NO_LEASE
         self.over = True
+        self.may_revive = True  # whether a reply counts if it arrives before an overdue deadline is noticed
         self._deadline = self._next = 0
         self._number = host.instance_id  # of the last keep-alive
         self._sent_at: dict[int, int] = {}  # send times of unanswered keep-alives
@@ -327,6 +328,7 @@ class Session:
         self._stop()
         self.lease = lease
         self.over = False
+        self.may_revive = True
         now = self._next = self._host.now()
         if self._by_request:
             self._deadline = asked_at + self._validity
@@ -369,7 +371,7 @@ class Session:
     def _on_reply(self, reply: KeepAliveReply) -> None:
         # Ignore replies from an earlier stream, which etcd's client no longer reads.
         sent_at = self._sent_at.pop(reply.number, None)
-        if sent_at is None or reply.lease != self.lease or self.over:
+        if sent_at is None or reply.lease != self.lease or self.over or not self.may_revive:
             return
         if reply.ttl_ns <= 0:
             self._host.narrate("learned from a keep-alive that its lease had expired")

@@ -245,6 +245,7 @@ class Contender:
     def lead(self, term: int) -> None:
         """Become the leader, unless the session has already ended."""
         if not self.session.alive and self.parameters.obey_done:
+            self.session.may_revive = False  # or its key would block the election, although it does not lead
             return
         self.term = term
         self.host.lead(term)

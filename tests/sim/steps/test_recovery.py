@@ -139,6 +139,22 @@ def test_a_half_open_connection_does_not_block_it() -> None:
     assert recover_after(steps, "etcd", servers=1, ttl="3s")
 
 
+def test_an_etcd_client_that_wins_after_its_deadline_does_not_keep_the_key() -> None:
+    """Its key is confirmed too late, and then a renewal overtakes the overdue timer of the deadline."""
+    put_key, confirm_key = exchange("n1", "s1", "Unary", "UnaryReply")
+    steps = [{"node": "s1", "timer": "election"}, *exchange("n1", "s1", "Unary", "UnaryReply")]  # the lease
+    steps += [
+        {"wait": "2s"},
+        put_key,
+        {"wait": "2s"},
+        {"node": "n1", "timer": "keep-alive loop"},
+        confirm_key,
+    ]
+    steps += exchange("n1", "s1", "KeepAlive", "KeepAliveReply")
+
+    assert recover_after(steps, "etcd", nodes=1, servers=1, recipe="mutex", ttl="3s", deadline="request")
+
+
 def test_raft_is_not_blamed_for_a_promotion_that_was_overwritten() -> None:
     """n1 needs the vote of n4, which has the best log but is a learner. n3 needs that of n1."""
     append = "AppendEntries", "AppendEntriesReply"
