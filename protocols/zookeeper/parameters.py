@@ -391,7 +391,9 @@ def assume_for_ensemble(parameters: EnsembleParameters, servers: int) -> Iterato
     `finalize_wait` between the votes that all the others resend, even if their clocks run 25 % fast.
     """
     votes_leave_a_gap = parameters.notification_max > 1.25 * (servers - 1) * parameters.finalize_wait
-    has_time_to_retry = parameters.connect_retry < parameters.init_limit * parameters.tick_time
+    # A follower with a slow clock also ends its `finalize_wait` later than the leader does.
+    retry_ns = 1.25 * parameters.connect_retry + 0.25 * parameters.finalize_wait
+    has_time_to_retry = retry_ns < parameters.init_limit * parameters.tick_time
     if not (has_time_to_retry and votes_leave_a_gap):
         yield Assumptions(
             properties=("convergence", "stability"), unguaranteed_because="an election may never end"

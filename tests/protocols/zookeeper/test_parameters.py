@@ -270,7 +270,7 @@ def list_unguaranteed(spec: ProtocolSpec, **settings: Any) -> set[str]:
     ("name", "guaranteed", "unguaranteed"),
     [
         ("notification_max", SECOND + 1, SECOND),  # 4 other servers, 200 ms each, with clocks 25 % fast
-        ("connect_retry", 20 * SECOND - 1, 20 * SECOND),  # init_limit
+        ("connect_retry", 15_959 * MS, 15_960 * MS),  # 25 % more, and 25 % of finalize_wait, make 20 s
     ],
 )
 def test_convergence_is_not_guaranteed_if_an_election_may_never_end(
