@@ -8,6 +8,7 @@ from math import inf
 from typing import NamedTuple
 
 from protocols.api import NodeId, fields_of_kind
+from sim.monitors.guarantees import counts_in_steps
 from sim.steps.execution import Execution, SentMessage, Step, StepImpossible
 from sim.syntax.quantities import write_duration
 from sim.trace.wording import join_words
@@ -62,6 +63,8 @@ class FairRun:
         self._next_request_ns = 0
         parameters = execution.setup.parameters
         self._resigns = any(getattr(parameters, f.name) for f in fields_of_kind(parameters, "hold_time"))
+        has_votes = "majority_vote" in execution.setup.spec.guarantees_for(parameters)
+        self._are_terms_granted = has_votes or execution.world.group.has_lock_service
 
     def run(self, steady: int, watch_events: float = inf) -> Failure | None:
         """Return None once a leader has lasted for `steady` timers, or at a violation of safety."""
@@ -72,7 +75,7 @@ class FairRun:
             while execution.violation is None:
                 self._note_leaders()
                 at_ns, step = self._find_next()
-                if len(self.leaders) == 1 and not self._needs_write():
+                if len(self.leaders) == 1 and not self._needs_write() and not self._find_successor():
                     if self._resigns or at_ns > self._changed_ns + steady * self.timer_ns:
                         return None
                     if execution.events > self._changed_at + watch_events:
@@ -128,6 +131,24 @@ class FairRun:
             self._changed_ns = execution.now_ns
             self._changed_at = execution.events
 
+    def _find_successor(self) -> NodeId | None:
+        """Return a node that has led in a later term than the leader, which therefore has to step down.
+
+        A fenced store rejects such a leader, whatever the leader itself believes:
+
+            n1 leads in term 1    n2 leads in term 2, and crashes    n3 ignores n1, but never campaigns
+
+        If neither a majority nor a lock service grants the terms, as in the bully algorithm, a later term may
+        be known only to its own leader. It then counts only if that node is running.
+        """
+        world = self._execution.world
+        leader_term = world.leading[self.leaders[0]]
+        for node, term in world.last_terms.items():
+            if term > leader_term and (self._are_terms_granted or node in self._nodes):
+                # Some protocols, such as kazoo's election, do not promise that an old leader steps down.
+                return node if counts_in_steps(world.conditions, "lasting_split") else None
+        return None
+
     def _needs_write(self) -> bool:
         """Return whether the leader takes requests, but has yet to show that it serves."""
         write = self._execution.operations.get(self._serial)
@@ -163,6 +184,10 @@ class FairRun:
             )
         if len(self.leaders) > 1:
             return Failure("lasting_split", f"{leaders} still lead after {when}")
+        if self.leaders and (successor := self._find_successor()):
+            return Failure(
+                "convergence", f"{leaders} still leads after {when}, although {successor} led in a later term"
+            )
         if self.leaders:
             return Failure("convergence", f"{leaders} leads, but has confirmed no write after {when}")
         return Failure(

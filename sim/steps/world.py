@@ -53,6 +53,7 @@ class StepWorld:
     Attributes:
         stalled: The pending saves of each node whose disk is stalled. Other disks save at once.
         leading: The term of each node that considers itself leader, whether contender or server.
+        last_terms: The last term in which each contender led. It is empty if the protocol has no terms.
         conditions: The assumptions that the settings or the events so far have broken.
         soon: The calls that follow as soon as the current handler returns.
     """
@@ -74,6 +75,7 @@ class StepWorld:
         self.handlers: dict[NodeId, Mapping[type, Handler]] = {node: {} for node in self.roles}
         self.stalled: dict[NodeId, deque[PendingSave]] = {}
         self.leading: dict[NodeId, int] = {}
+        self.last_terms: dict[NodeId, int] = {}
         self.soon: deque[Callable[[], None]] = deque()
         self._releases_lock = spec.releases_lock
         self._post = post
@@ -184,6 +186,8 @@ class StepWorld:
             term = terms.invent()
         check_term(term)
         self.leading[node] = term
+        if contends and not terms.invented:
+            self.last_terms[node] = term
         self.note(node, "led" if contends else "service_led", term)
 
     def follow(self, node: NodeId, reason: str) -> None:

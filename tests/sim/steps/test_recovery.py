@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from dataclasses import replace
 from typing import Any
 
 import pytest
@@ -9,8 +10,10 @@ import pytest
 import leadersim
 from leadersim.examples import lease, raft
 from leadersim.protocol import NodeId, Stop
+from leadersim.variants import ZooKeeperRecipe, variant
 from sim.steps import fair_run
 from tests.mutants import short
+from tests.mutants.reported import REPORTED
 
 LEASE = "leadersim.examples.lease:SPEC"
 RECOVER = {"do": "recover"}
@@ -44,6 +47,16 @@ class NeverStepsDown(raft.Server):
             super().observe(term)
 
 
+class NeverGivesUp(lease.Contender):
+    def on_expiry(self) -> None:
+        self.request_timer.cancel()
+
+
+class IgnoresExpiry(ZooKeeperRecipe):
+    def interrupt(self, reason: str) -> None:
+        pass
+
+
 class NeverGrants(lease.Server):
     def on_acquire(self, contender: NodeId, request: lease.Acquire) -> None:
         pass
@@ -68,6 +81,9 @@ class WaitsAtStop(lease.Contender):
 
 WAITS_AT_STOP = short.with_process(lease.SPEC, WaitsAtStop)
 NEVER_STEPS_DOWN = short.with_process(raft.SPEC, NeverStepsDown)
+NEVER_GIVES_UP = replace(short.with_process(lease.SPEC, NeverGivesUp), exclusive_leadership=False)
+IGNORES_EXPIRY = variant(IgnoresExpiry)
+UNDECLARED_VOTES = replace(raft.SPEC, guarantees=())
 NEVER_GRANTS = short.with_process(lease.SPEC, NeverGrants, "server")
 LONG_QUARANTINE = short.with_process(lease.SPEC, LongQuarantine, "server")
 
@@ -93,6 +109,57 @@ def test_each_failure_has_its_property(
     assert failed.findings[0].fields["property"] == violated
     assert len(str(failed).splitlines()) < 70  # of hundreds of events
     assert recover_after(steps, right, nodes=3)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "then"),
+    [("leadersim.examples.raft:SPEC", []), (f"{__name__}:UNDECLARED_VOTES", do("restart", "n2"))],
+)
+def test_a_leader_of_an_old_term_is_no_recovery(protocol: str, then: list[dict[str, Any]]) -> None:
+    steps = [*TWO_LEADERS, *do("crash", "n2"), *then]
+    with REPORTED["A04"].applied():
+        failed = recover_after(steps, protocol, nodes=3)
+
+    assert failed.findings[0].fields["property"] == "convergence"
+    assert recover_after(steps, protocol, nodes=3)
+
+
+def test_a_lease_holder_with_an_old_token_is_no_recovery() -> None:
+    succeeds = [{"node": "n2", "timer": "request"}, *exchange("n2", "s1", "Acquire", "Granted")]
+    steps = [*ACQUIRE, {"wait": "60s"}, *succeeds, *do("crash", "n2")]
+
+    failed = recover_after(steps, f"{__name__}:NEVER_GIVES_UP", nodes=2)
+
+    assert failed.findings[0].fields["property"] == "convergence"
+    assert recover_after(steps, LEASE, nodes=2)
+
+
+@pytest.mark.parametrize(
+    ("protocol", "status"),
+    [({"name": f"{__name__}:IGNORES_EXPIRY"}, "fail"), ({"name": "zookeeper", "recipe": "kazoo"}, "pass")],
+)
+def test_a_leader_whose_session_expired_fails_only_if_it_promises_to_step_down(
+    protocol: dict[str, str], status: str
+) -> None:
+    """n1 leads, and loses its session. The restarted n2 leads, and crashes."""
+    steps = [*do("crash", "n2"), RECOVER, {"wait": "30s"}, {"node": "s1", "timer": "expiry"}]
+    steps += do("restart", "n2")
+    steps += exchange("n2", "s1", "Connect", "Connected")
+    for _ in ("create the parent", "create the znode", "list the znodes"):
+        steps += exchange("n2", "s1", "Call", "Answer")
+
+    steps += do("crash", "n2")
+
+    assert recover_after(steps, drift=None, nodes=2, servers=1, **protocol).status == status
+
+
+def test_without_a_quorum_a_term_that_only_dead_nodes_know_does_not_count() -> None:
+    """The bully n2 leads, and does not notice that n1 has elected itself and crashed."""
+    steps = [RECOVER, *[{"node": "n1", "timer": name} for name in ("coordinator is silent", "no answer")]]
+    replayed = recover_after([*steps, *do("crash", "n1")], "bully", nodes=2)
+
+    assert "n1 stops leading: crashed" in str(replayed)
+    assert replayed.status == "pass"
 
 
 def test_a_leader_with_a_log_must_confirm_a_write(monkeypatch: pytest.MonkeyPatch) -> None:
