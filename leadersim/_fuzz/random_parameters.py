@@ -102,8 +102,18 @@ class ParameterSampler:
         return current
 
     def list_options(self) -> list[Any]:
-        """Return the default settings with one flag or choice changed, once for each of its other values."""
-        return [settings for settings in self._options.values() if settings is not None]
+        """Return the default settings with each other value of each flag or choice, then the fewest nodes."""
+        options = [settings for settings in self._options.values() if settings is not None]
+        smallest = self._find_smallest_cluster(self.default)
+        return options if smallest == self.default else [*options, smallest]
+
+    def _find_smallest_cluster(self, current: Any) -> Any:
+        """Return the settings with as few nodes in each role as the protocol accepts."""
+        for name in self.sizes:
+            for size in range(1, getattr(current, name)):
+                if smaller := self.changed(current, name, size):
+                    return self._find_smallest_cluster(smaller)  # another role may be allowed to shrink now
+        return current
 
     def list_untried_options(self) -> list[tuple[str, object]]:
         """Return the name and value of each flag or choice for which `list_options` has no valid settings."""

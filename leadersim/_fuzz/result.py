@@ -358,7 +358,8 @@ class FuzzResult(HasVerdict, Displayable):
             advice = (
                 f"Nobody leads within the deadline once the search changes {join_words(settings)}. If your "
                 "protocol just waits for longer, declare that wait as a duration parameter. If nobody should "
-                f"lead, use {Argument.KEEP} to leave the setting at its default."
+                f"lead, have your protocol's `check` refuse the value, or use {Argument.KEEP} to leave the "
+                "setting at its default."
             )
             yield NextStep("next", advice)
 

@@ -6,8 +6,8 @@ the protocol's own timeouts and its measured failover time (see `probe`). There 
 - Opening cases, the first group of a seed, use default settings, apart from the size of the cluster. They
   expose a protocol that never elects, that needs every node, or whose quorum suits only some sizes; with
   random settings, the oracle would blame the settings for that.
-- Option cases change one flag or choice each, and have no faults. They expose an option with which nobody
-  leads, for which the oracle would likewise blame the settings.
+- Option cases change one flag or choice each, or have the fewest nodes, and have no faults. They expose
+  settings with which nobody leads, which the oracle would otherwise excuse.
 - Random cases, a quarter of all, have faults at random times (`random_faults`).
 - Targeted cases have churn and event-triggered faults (`targeted_faults`).
 - Split cases have a good network, clocks at the limits of their drift, and one recurring partition through

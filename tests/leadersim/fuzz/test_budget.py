@@ -99,7 +99,7 @@ def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
 
 @pytest.mark.slow
 def test_the_default_search_ends_when_its_work_is_done(monkeypatch: pytest.MonkeyPatch) -> None:
-    two_families = leadersim.fuzz("bully", cases=2 * GROUP_SIZE).stats
+    two_families = leadersim.fuzz("bully", cases=2 * GROUP_SIZE + 1).stats  # and the smallest cluster
     monkeypatch.setattr(search, "WORK", two_families.work)
     monkeypatch.setattr(search, "CASES_MIN", 1)
 

@@ -103,7 +103,9 @@ def test_a_given_scenario_is_repeated_with_other_seeds(monkeypatch: pytest.Monke
 
     monkeypatch.setattr(search, "_run", note_seed)
 
-    assert fuzz(raft.Server, start_with="own.yaml", cases=search.BATCH * GROUP_SIZE + 3)
+    first_batch = (search.BATCH - 1) * GROUP_SIZE + 1  # one family has only the smallest cluster
+
+    assert fuzz(raft.Server, start_with="own.yaml", cases=first_batch + 3)
     assert len(seeds) == 1 + 3
 
 

@@ -1,4 +1,4 @@
-"""The test cases that try each flag and each choice once, without faults."""
+"""The test cases that try each flag, each choice and the smallest cluster once, without faults."""
 
 from __future__ import annotations
 
@@ -12,7 +12,7 @@ from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.random_parameters import ParameterSampler
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, run_family
-from leadersim.examples import lease
+from leadersim.examples import lease, raft
 from leadersim.protocol import SECOND, NodeId, parameter
 from protocols import registry
 from tests.mutants.short import with_process
@@ -75,6 +75,14 @@ class RejectsEveryGrant(lease.Contender):
             super().on_granted(server, reply)
 
 
+class WaitsForAPeer(raft.Server):
+    def become_leader(self) -> None:
+        if self.votes != {self.host.id}:
+            super().become_leader()
+
+
+NEEDS_A_PEER = with_process(raft.SPEC, WaitsForAPeer)
+REFUSES_ONE_NODE = replace(NEEDS_A_PEER, check=lambda parameters: ["too few"] * (parameters.nodes < 2))
 DEAD_OPTION = replace(with_process(lease.SPEC, RejectsEveryGrant), parameters=Parameters)
 RESIGNING = replace(DEAD_OPTION, parameters=ResigningParameters)
 NEEDS_COUNT = replace(DEAD_OPTION, parameters=BatchingParameters)
@@ -116,6 +124,18 @@ def test_a_dead_option_fails_even_if_leaders_resign_on_purpose() -> None:
 @pytest.mark.parametrize("spec", ["NEEDS_COUNT", "NEEDS_DURATION", "NEEDS_TWO_FLAGS", "NEEDS_LONGER_TTL"])
 def test_a_dead_option_fails_even_if_it_needs_other_settings(spec: str) -> None:
     assert list_violations(f"{__name__}:{spec}") == ["convergence"]
+
+
+def test_the_smallest_cluster_must_elect_a_leader_unless_it_is_refused() -> None:
+    assert list_violations(f"{__name__}:NEEDS_A_PEER") == ["convergence"]
+    assert list_violations(f"{__name__}:REFUSES_ONE_NODE") == []
+
+
+def test_the_smallest_cluster_has_the_fewest_valid_nodes_in_each_role() -> None:
+    """A single sentinel could not reach the default quorum of two."""
+    smallest = ParameterSampler(registry.get("redis-sentinel")).list_options()[-1]
+
+    assert (smallest.sentinels, smallest.replicas) == (2, 1)
 
 
 def test_a_pass_names_the_option_that_had_no_valid_settings() -> None:
