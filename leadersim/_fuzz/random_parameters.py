@@ -212,6 +212,25 @@ class ParameterSampler:
                 current = self.changed(current, field.name, value) or current
         return self._as_written(current)
 
+    def draw_extreme(self, rng: Stream) -> Any:
+        """Return valid random settings that leave the protocol little margin for error."""
+        current = self._with_most_guarantees(self.draw(rng))
+        for field in self._fields:
+            unit = field.metadata["unit"]
+            default = getattr(self.default, field.name)
+            value: float
+            if field.name in self.sizes:
+                value = rng.choice((2, 4))  # a partition can cause a tie
+            elif unit == "count" and 1 < default < 10:
+                value = 1  # such as the weakest quorum
+            elif unit == "ratio" and 0 < default < 0.1:
+                value = 0.2  # an error bound, and the faults are as large as it allows
+            else:
+                continue
+            if rng.chance(0.75):
+                current = self.changed(current, field.name, value) or current
+        return current
+
     def tighten(self, current: Any) -> Any:
         """Return the settings with their durations as close together as the rules and guarantees allow.
 

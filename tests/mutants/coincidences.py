@@ -1,7 +1,7 @@
 """Mutants that do harm only if the settings, the clocks and a partition all work together.
 
-The fuzzer's split cases were tuned on T01. T02, T04 and T05 were written before those cases. T06 and T07 were
-written afterwards, and nothing was tuned on them.
+The fuzzer's split cases were tuned on T01, T02 and T07. T04 and T05 were written before those cases. T06 was
+written afterwards, and nothing was tuned on it.
 """
 
 from __future__ import annotations

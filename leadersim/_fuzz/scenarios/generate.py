@@ -10,8 +10,8 @@ the protocol's own timeouts and its measured failover time (see `probe`). There 
   settings with which nobody leads, which the oracle would otherwise excuse.
 - Random cases, a quarter of all, have faults at random times (`random_faults`).
 - Targeted cases have churn and event-triggered faults (`targeted_faults`).
-- Split cases have a good network, clocks at the limits of their drift, and one recurring partition through
-  all roles. They find bugs that need these and the settings to work together. In the other cases that is a
+- Split cases have a good network, settings and clocks at their limits, and one recurring partition through
+  all roles. They find bugs that need all of these to work together. In the other cases that is a
   coincidence, and further faults keep the sides of a partition from electing anybody.
 - Long cases have default settings, and a fault or a leader that lasts for a hundred timeouts (`long_faults`).
   The recovery cases among them are part of every search that passes.
@@ -227,7 +227,7 @@ class CaseGenerator:
     def split_case(self, number: int) -> dict[str, Any]:
         """Return split case `number`. These are numbered apart from the others, and need `max(STEPS)`."""
         rng = Seed(number).stream(f"{self.stream_name} split")
-        config = self._sample_config(rng, False, True, None)
+        config = self._sample_config(rng, False, True, self.sampler.draw_extreme(rng))
         failover = config.estimate_failover_ns(rng)
         span = FAILOVERS_PER_SPLIT_CASE * failover
         case = self._header(number, span) | self._cluster(rng, config, failover, 0, True)

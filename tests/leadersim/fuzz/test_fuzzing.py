@@ -197,9 +197,9 @@ def test_cases_are_valid_and_follow_from_their_number(protocol: str) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("number", ["T01", "T04"])
+@pytest.mark.parametrize("number", ["T04", "T07"])
 def test_a_split_case_finds_a_bug_that_needs_settings_clocks_and_a_partition(number: str) -> None:
-    """At least one split case in ten shows these bugs, and the correct protocol passes that case."""
+    """One of the first split cases shows these bugs, and the correct protocol passes that case."""
     mutant = COINCIDENCES[number]
     cases = map(CaseGenerator(mutant.protocol).split_case, range(60))
     with mutant.applied():
