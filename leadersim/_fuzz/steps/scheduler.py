@@ -14,7 +14,7 @@ from bisect import bisect
 from collections import Counter, defaultdict
 from collections.abc import Callable, Sequence
 from functools import partial
-from itertools import accumulate, product
+from itertools import accumulate, permutations, product
 from typing import Any
 
 from protocols.api import ChangeMembers, NodeId, Stop
@@ -88,6 +88,7 @@ class StepScheduler:
         self._turn = self._progress_at = self._recovery_events = self.elections = 0
         self._seen: Counter[str] = Counter()  # messages by class, and timers by name
         self._last_heard: dict[NodeId, NodeId] = {}
+        self._requester = ""  # the contender whose message a server has received last
         self._reactions: list[Move] = []
         self._commands: list[Move] = []  # what a leader can be asked for, each as often as its weight
         self._lease_timer = ""  # the timer that last ended a leadership
@@ -228,6 +229,8 @@ class StepScheduler:
         if any(machine.tcp.programs for machine in self._execution.machines.values()):
             optional.append((self._disconnect, victim, 3 * faults))
             self._reactions.append(self._disconnect)
+            if self._world.group.has_lock_service:
+                self._world.listen("appended", partial(self._on_appended, rng.choice((0, 0.1, 0.3))))
         commands: list[tuple[Action, Move, Chooser, float]] = [
             ("request", partial(self._request, "put"), leader, 5),
             ("request", partial(self._request, "get"), leader, 3),
@@ -270,6 +273,13 @@ class StepScheduler:
         if steps and steps[-1].action == "timer":
             self._lease_timer = steps[-1].value
 
+    def _on_appended(self, chance: float, node: NodeId, *values: object) -> None:
+        """Sometimes break the connection of a contender as soon as the leading server has begun its write."""
+        if self._requester and node in self._world.leading:
+            if self._rng.chance(chance):
+                self._planned[self._turn] = self._interrupt_write, self._requester
+            self._requester = ""
+
     def _react(self, event: str, node: NodeId, *values: Any) -> None:
         """Plan the move that follows an event in this test case, if there is one."""
         rng = self._rng
@@ -294,6 +304,8 @@ class StepScheduler:
         if self._is_delayed(sent):
             return
         self._last_heard[step.node] = step.source
+        if step.source in self._contenders:
+            self._requester = step.source
         overtake_chance = min(OVERTAKE_MAX, self._overtaken[step.value] / self._seen[step.value])
         if self._world.leading and rng.chance(overtake_chance):
             self._overtake(step)
@@ -533,6 +545,46 @@ class StepScheduler:
 
     def _disconnect(self, node: NodeId) -> None:
         self._take(Step("disconnect", node, self._victim()))
+
+    # Moves: a connection breaks during a write --------------------------------------------------
+
+    def _interrupt_write(self, client: NodeId) -> None:
+        """Leave a client in doubt about its write, and make it act before the servers have settled."""
+        servers = self._world.servers
+        for server in servers:
+            self._take(Step("disconnect", client, server))
+        if len(servers) > 1 and self._rng.chance(0.75):
+            self._delay_commit(client)
+        else:
+            self._outlast_session()
+
+    def _delay_commit(self, client: NodeId) -> None:
+        """Let a client reconnect while its write waits for a quorum. It may write again (CURATOR-264)."""
+        servers = self._world.servers
+        self._set_cut(set(permutations(servers, 2)))
+        for _ in range(TIMERS_MAX):
+            self._fire_next([client])
+            self._work(ROUND_TURNS)
+            for server in servers:
+                if server not in self._world.leading:  # it would keep the client waiting for the leader
+                    self._take(Step("disconnect", client, server))
+        self._heal("")
+        if self._rng.chance(0.5):
+            self._require_recovery(client)
+
+    def _outlast_session(self) -> None:
+        """Commit a write, and keep the servers down until the client may have given up its session.
+
+        The servers then restore that session, so the client may take its write for one of the new session
+        (CURATOR-498). That does harm only when the old session expires.
+        """
+        timeout_ns = max(self._timeouts_ns)
+        self._work(ROUND_TURNS)
+        for server in self._world.servers:
+            self._do("crash", server)
+        self._take(Step("wait", "", int(timeout_ns * (1 + self._rng.random()))))
+        self._restart_all("")
+        self._run_until(self._execution.now_ns + 2 * timeout_ns)
 
     # Moves: the cluster overtakes a message -----------------------------------------------------
 
