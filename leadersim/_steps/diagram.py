@@ -30,6 +30,8 @@ EFFECTS_MAX = 40
 RECOVERY_ROWS = 10
 RECOVERY_CHANGES = 4
 """The events and changes of leader that are shown of a recovery. They suffice to see what repeats."""
+FOLDED_MIN = 4
+"""The fewest repeated timers and heartbeats in a row that are replaced by one line."""
 _NOTED_FIELDS = ("entries", "voted_for", "from_index")
 """A protocol with a log reports appends, votes and truncations, so their records would only repeat that."""
 _EFFECTS = {
@@ -80,6 +82,7 @@ class _Row:
     text: str
     source: NodeId = ""
     is_timer: bool = False
+    is_repeat: bool = False  # whether the timer has fired before, or the message equals the last on its link
     changes_leader: bool = False
     is_kept: bool = False  # whether it may show the cause of the violation, and so is never left out
     effects: list[str] = field(default_factory=list)
@@ -89,6 +92,11 @@ class _Row:
     def is_idle(self) -> bool:
         """Whether it is a timer that had no effect on the rest of the diagram."""
         return self.is_timer and not self.effects and not any(sent.has_arrived for sent in self.sent)
+
+    @property
+    def is_routine(self) -> bool:
+        """Whether it repeats an earlier event and changes nothing, as a heartbeat does."""
+        return self.is_repeat and not (self.effects or self.is_kept)
 
 
 class Diagram:
@@ -104,6 +112,7 @@ class Diagram:
         self._actions: dict[int, str] = {}  # by the number of the step
         self._last_fired: dict[tuple[NodeId, str], _Row] = {}
         self._firings: Counter[tuple[int, NodeId, str]] = Counter()  # by step and timer
+        self._last_text: dict[tuple[NodeId, NodeId], str] = {}  # of a message, by its source and target
         self._last_sent: dict[NodeId, _Row] = {}
         self._arrivals: dict[SentMessage, _Row] = {}
         self._sent_in: dict[SentMessage, int] = {}
@@ -148,8 +157,8 @@ class Diagram:
 
     # Events -------------------------------------------------------------------------------------
 
-    def _add(self, node: NodeId, text: str, source: NodeId = "", is_timer: bool = False) -> None:
-        self._rows.append(_Row(self._number, node, text, source, is_timer))
+    def _add(self, node: NodeId, text: str) -> None:
+        self._rows.append(_Row(self._number, node, text))
 
     def _effect(self, text: str) -> None:
         effects = self._rows[-1].effects
@@ -205,6 +214,9 @@ class Diagram:
         text = label_of(message)
         if not isinstance(message, Reset) and (values := self._fields(message)):
             text += f": {values}"
+        # A duplicate is a fault, which the reader must see.
+        is_repeat = self._last_text.get((sent.step.source, node)) == text and not sent.has_arrived
+        self._last_text[sent.step.source, node] = text
         delay_ns = self._execution.now_ns - sent.sent_ns
         if sent.has_arrived:
             text += f" (duplicate, sent in step {self._sent_in[sent]})"
@@ -212,7 +224,7 @@ class Diagram:
             text += f" (sent in step {self._sent_in[sent]}, {format_duration(delay_ns)} earlier)"
         elif self._sent_in[sent] < self._number - 1:
             text += f" (sent in step {self._sent_in[sent]})"
-        self._add(node, text, sent.step.source)
+        self._rows.append(_Row(self._number, node, text, sent.step.source, is_repeat=is_repeat))
         self._arrivals[sent] = self._rows[-1]
         if sent.channel is not None and not self._execution.is_open(node, sent.step.source, sent.message):
             self._effect(f"{node} discards it, because its connection is gone")
@@ -224,7 +236,8 @@ class Diagram:
         text = f"timer '{name}' fires at {when}"
         if firings > 1 and self._actions.get(self._number) == "repeat" and not self._verbose:
             text = f"timer '{name}' fires {firings:,} times, until {when}"
-        self._add(node, text, is_timer=True)
+        is_repeat = (node, name) in self._last_fired
+        self._rows.append(_Row(self._number, node, text, is_timer=True, is_repeat=is_repeat))
         self._last_fired[node, name] = self._rows[-1]
 
     def show_causes(self, is_stuck: bool) -> None:
@@ -326,7 +339,7 @@ class Diagram:
         )
         lines = [" " * (digits + 2) + "".join(node.ljust(self._lane) for node in self._nodes).rstrip()]
         previous = None
-        for row in self._visible_rows():
+        for row in self._fold(list(self._visible_rows())):
             first, *rest = wrap(row.text, subsequent_indent="    ") or [""]
             for effect in row.effects:
                 rest += wrap(effect, initial_indent="=> ", subsequent_indent="    ")
@@ -347,6 +360,21 @@ class Diagram:
             if self._actions.get(number) == "recover" and not self._verbose:
                 rows = list(_abridge(rows))
             yield from rows
+
+    def _fold(self, rows: list[_Row]) -> Iterator[_Row]:
+        """Yield the rows, with one line in place of each long series of timers and heartbeats."""
+
+        def is_foldable(row: _Row) -> bool:
+            is_abridged = self._actions.get(row.number) == "recover"
+            return row.is_routine and not (self._verbose or is_abridged or row is rows[-1])
+
+        for may_fold, group in groupby(rows, is_foldable):
+            series = list(group)
+            if may_fold and len(series) >= FOLDED_MIN:
+                text = f"... {len(series):,} repeated timers and messages, until step {series[-1].number}"
+                yield _Row(series[0].number, "", text)
+            else:
+                yield from series
 
     def _marked(self, lanes: str, row: _Row) -> str:
         if not row.node:

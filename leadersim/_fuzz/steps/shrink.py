@@ -29,7 +29,7 @@ from sim.steps.execution import STEP_NS, Execution, Setup, Step
 from sim.steps.observation import observe
 
 EVENTS = 600_000
-"""The budget, in the unit of `Execution.events`. It takes some 20 CPU seconds."""
+"""The budget, in replayed steps. It takes some 20 CPU seconds."""
 START_EVENTS = 20
 LOOP_EVENTS = 5000
 """The cost of starting an execution, and of noticing that it is in a loop."""
@@ -43,7 +43,9 @@ class _EventBudget:
         self._counted = events()
 
     def spend(self, execution: Execution, finding: CaseFinding | None) -> None:
-        self.left -= execution.events + (LOOP_EVENTS if finding and finding.is_livelock else START_EVENTS)
+        # The timers within a wait, and the events of a failed recovery, cost about a third of a step.
+        self.left -= (execution.events + 2 * len(execution.steps)) // 3
+        self.left -= LOOP_EVENTS if finding and finding.is_livelock else START_EVENTS
         self.left -= events() - self._counted  # what the adapter of a library has cost
         self._counted = events()
 
@@ -85,17 +87,25 @@ def shrink_steps(
 def _find_shorter(
     execution: Execution, finding: CaseFinding, cases: StepCases, budget: _EventBudget
 ) -> Execution:
-    """Return the shortest of some new test cases with the same settings and violation.
+    """Return the shortest of some new test cases with the same violation, and similar settings.
 
     The cost of deleting steps grows with the square of their number, and most of a long list is a preamble.
     """
     number = execution.setup.seed
+    rng = Seed(number).stream("shorter")
     seeds = count()
     while EVENTS - budget.left < min(3 * len(execution.steps) ** 2, EVENTS // 2):
         seed = next(seeds)
         # The weights of the scheduler that found the bug are the most likely to find it again.
         weights = number if seed % 3 else seed
-        case = explore(replace(execution.setup, seed=seed), weights, 1 + len(execution.steps) // 2)
+        parameters = execution.setup.parameters
+        if execution.world.group.has_lock_service:
+            # Deleting steps cannot remove a server to which the clients have connected.
+            for name in cases.sampler.sizes:
+                size = rng.choice((1, 2, getattr(parameters, name)))
+                parameters = cases.sampler.changed(parameters, name, size) or parameters
+        turns = 1 + len(execution.steps) // rng.choice((2, 4, 16))
+        case = explore(replace(execution.setup, parameters=parameters, seed=seed), weights, turns)
         budget.spend(case.execution, case.finding)
         if case.finding is not None and case.finding.property == finding.property:
             execution = min(execution, case.execution, key=lambda each: len(each.steps))
@@ -139,11 +149,11 @@ class _StepShrinker:
         while before != (len(self), self.execution.setup):
             before = len(self), self.execution.setup
             self._fold_ticks()
+            self._merge_timers()
             self._delete_kinds()
+            self._merge_timers()  # those that the deleted steps had kept apart
             self._delete_runs()
             self._simplify_setup()
-            if self.execution.is_punctual:
-                self._merge_timers()
 
     def perturb(self) -> None:
         """Leave a local minimum by random changes, none of which makes the list longer."""
@@ -224,11 +234,17 @@ class _StepShrinker:
         size = (len(self) + 1) // 2
         while size:
             for start in reversed(range(0, len(self), size)):
-                self._keeps(self._items[:start] + self._items[start + size :])
+                before = self._items[:start]
+                after = self._items[start + size :]
+                waits = [item for item in self._items[start : start + size] if item.step.action == "wait"]
+                if not self._keeps(before + after) and waits:  # a lease may need the time to expire
+                    self._keeps(before + waits + after)
             size //= 2
 
     def _merge_timers(self) -> None:
         """Replace consecutive timers with one wait, in which punctual timers fire by themselves."""
+        if not self.execution.is_punctual:
+            return
         timed = Execution(self.execution.setup)
         merged = []
 
@@ -260,8 +276,9 @@ class _StepShrinker:
         """Remove one node or, to keep a majority a majority, two. Those after them move up."""
         size = getattr(self.execution.setup.parameters, setting)
         group = self.execution.world.group
+        fewest = 1 if group.has_lock_service else 3  # a majority of fewer peers is a special case
         for nodes in dict.fromkeys((group.contenders, group.servers)):
-            if len(nodes) != size or size <= 3:
+            if len(nodes) != size or size <= fewest:
                 continue
             for gone in (*combinations(nodes, 2), *combinations(nodes, 1)):
                 order = [node for node in nodes if node not in gone] + list(gone)

@@ -17,16 +17,19 @@ from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._fuzz.steps.scheduler import StepScheduler
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._steps.verdict import judged
+from leadersim.variants import ZooKeeperRecipe, variant
 from protocols import registry
 from protocols.api import MS
 from protocols.raft import make_spec
 from protocols.raft.parameters import RaftParameters
 from protocols.raft.server import Raft
+from protocols.zookeeper.recipes import WAIT, Script
 from sim.errors import UserError
 from sim.rng.streams import Seed
 from sim.steps.execution import Execution, Setup
 from sim.steps.file import takes_steps
 from tests.mutants.held_out import HELD_OUT
+from tests.mutants.reported import RECIPES
 from tests.mutants.subtle import SUBTLE
 from tests.support import program
 from validation.corpus.alarms import PROTOCOLS
@@ -76,6 +79,42 @@ def test_a_reply_that_the_cluster_overtakes_exposes_a_stale_read() -> None:
         failing = next(number for number in range(40) if overtake_heartbeat_replies(number))
 
     assert overtake_heartbeat_replies(failing) is None
+
+
+class FallsThrough(ZooKeeperRecipe):
+    """A leader that finds its own znode again after a reconnection becomes a follower (Pulsar 23138)."""
+
+    confirmed = ""
+
+    def confirm(self, own: str) -> Script:
+        while own == self.confirmed:
+            yield WAIT
+        self.confirmed = own
+        return True
+
+
+FALLS_THROUGH = variant(FallsThrough)
+KEEPS_GUID = variant(RECIPES["C02"])
+NO_SYNC = variant(RECIPES["C03"])
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize(
+    ("name", "violated"), [("KEEPS_GUID", "exclusive_leadership"), ("NO_SYNC", "convergence")]
+)
+def test_a_connection_that_breaks_during_a_write_exposes_curators_bugs(name: str, violated: str) -> None:
+    cases = StepCases(f"{__name__}:{name}", (), ())
+    findings = (explore(cases.setup(number), number).finding for number in range(200))
+
+    assert next(filter(None, findings)).property == violated
+
+
+@pytest.mark.slow
+def test_a_zookeeper_counterexample_has_only_the_nodes_and_steps_that_it_needs() -> None:
+    found = leadersim.fuzz(f"{__name__}:FALLS_THROUGH", cases=100)
+
+    assert (found.scenario["protocol"]["nodes"], found.scenario["protocol"]["servers"]) == (1, 1)
+    assert len(found.scenario["steps"]) <= 30
 
 
 @pytest.mark.slow

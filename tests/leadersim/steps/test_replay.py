@@ -10,6 +10,7 @@ from unittest.mock import patch
 import pytest
 
 from leadersim import replay
+from leadersim._steps.replay import Replayer, load_steps
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
 from sim.errors import ScenarioError, UserError
@@ -165,3 +166,25 @@ def test_the_diagram_shows_snapshots_epochs_and_discarded_messages() -> None:
 def test_replay_refuses_a_bare_list_of_steps() -> None:
     with pytest.raises(UserError, match="expected a step file or a mapping"):
         replay([{"node": "n1", "timer": "election"}])  # type: ignore[arg-type]
+
+
+HEARTBEAT = [{"node": "n1", "timer": "heartbeat"}, {"node": "n2", "receive": "Heartbeat", "from": "n1"}]
+ELECTION = [CAMPAIGN, ASK, {"node": "n1", "receive": "Vote", "from": "n2"}]
+
+
+def draw_example_raft(steps: list[dict[str, Any]], verbose: bool = False) -> str:
+    file = load_steps({"protocol": {"name": "leadersim.examples.raft:SPEC", "nodes": 3}, "steps": steps})
+    return str(Replayer(file, verbose).result())
+
+
+def test_repeated_heartbeats_are_folded_except_the_first_and_the_last() -> None:
+    steps = ELECTION + 10 * HEARTBEAT
+
+    assert draw_example_raft(steps).count("heartbeat: term=1") == 2
+    assert draw_example_raft(steps, verbose=True).count("heartbeat: term=1") == 10
+
+
+def test_a_duplicate_among_heartbeats_is_not_folded() -> None:
+    duplicate = HEARTBEAT[1] | {"nth": 2}
+
+    assert "duplicate" in draw_example_raft([*ELECTION, *5 * HEARTBEAT, duplicate, *5 * HEARTBEAT])
