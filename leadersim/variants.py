@@ -12,10 +12,12 @@ from __future__ import annotations
 
 import inspect
 import re
+import warnings
 from collections.abc import Callable
 from dataclasses import dataclass, fields, is_dataclass, replace
 from difflib import get_close_matches
 from functools import partial, wraps
+from inspect import getattr_static
 from typing import ClassVar, NamedTuple, cast
 
 from protocols import registry
@@ -263,7 +265,8 @@ def variant(
 
     The variant has the settings of its parent, is checked against the same invariants, and gets the same
     warnings about limitations of the model. It has no presets and no statement of accuracy, because those
-    describe real systems. It is named after your class: `ShortTimeout` gives `short-timeout`.
+    describe real systems. It is named after your class: `ShortTimeout` gives `short-timeout`. If that class
+    overrides nothing, you get a `UserWarning`.
 
     Args:
         process: Your subclass of `RaftServer`, `LeaseContender` or `ZooKeeperRecipe`.
@@ -300,6 +303,12 @@ def variant(
     parent = _find_parent(process)
     if parameters is not None:
         _check_parameters(parameters, parent)
+    if not _overrides_anything(process, parent.process):
+        warnings.warn(
+            f"{process.__name__} overrides no method of {parent.process.__name__}, so you are testing "
+            f"plain {parent.name}. Check the names of your methods; ours may have been renamed.",
+            stacklevel=2,
+        )
     spec = registry.get(parent.name)
     contenders, *servers = spec.roles
     not_modelled = spec.not_modelled
@@ -331,6 +340,14 @@ def _find_parent(process: object) -> _Parent:
         f"leadersim.variants, but got {_describe(process)}. Only raft, lease and zookeeper have variants. To "
         "write another protocol, see docs/guides/protocol.md"
     )
+
+
+def _overrides_anything(process: type, parent: type) -> bool:
+    for name in dir(parent):
+        is_in_every_class = name.startswith(("__", "_abc_")) and name != "__init__"
+        if not is_in_every_class and getattr_static(process, name) is not getattr_static(parent, name):
+            return True
+    return False
 
 
 def _check_parameters(parameters: object, parent: _Parent) -> None:

@@ -2,12 +2,14 @@
 
 from __future__ import annotations
 
+import sys
 from collections import Counter
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, field
 from functools import partial
 from typing import TYPE_CHECKING, Any
 
+from protocols.api import ProtocolSpec
 from protocols.common.callbacks import NeverRuns
 from sim.cluster.cluster import Cluster
 from sim.engine import run_limits
@@ -15,7 +17,7 @@ from sim.engine.garbage_collection import quiet_collector
 from sim.engine.kernel import LAST_KEY, Livelock
 from sim.engine.recorder import Level
 from sim.engine.watchdog import KNOWN_S, EndlessLoop, watch_for_loops
-from sim.errors import AdapterCrashed, UserError, place_of
+from sim.errors import AdapterCrashed, UserError, is_our_module, list_user_places, place_of
 from sim.run import build, execute, extract_run, topology_of
 from sim.trace.records import kind_of
 from sim.trace.run_data import Run
@@ -112,7 +114,7 @@ def _attempt(
     except UserError:
         raise
     except (Exception, EndlessLoop, SystemExit) as raised:
-        error = describe_error(raised)
+        error = describe_error(raised, scenario.protocol.spec)
         is_livelock = isinstance(raised, Livelock)
         if isinstance(raised, EndlessLoop):
             cluster.limits.count_as(round(KNOWN_S * run_limits.EVENTS_PER_SECOND))
@@ -168,12 +170,29 @@ def _outline(outcome: Attempt) -> list[tuple[type, int]]:
     return [(type(record), record.at_ns) for record in (*records, last)]
 
 
-def describe_error(error: BaseException) -> str:
-    """Return an exception as evidence, with its place if that is in the protocol's code."""
+def describe_error(error: BaseException, spec: ProtocolSpec) -> str:
+    """Format an exception with its file and line, and name the user's module if that place does not."""
     text = f"{type(error).__name__}: {error}".removesuffix(": ")
     if isinstance(error, Livelock | EndlessLoop | AdapterCrashed):
         return text
-    return f"{text} ({place_of(error)})"
+    place = place_of(error)
+    if not list_user_places(error) and (module := find_user_module(spec)):
+        place += f"; the likely cause is your module {module}"
+    return f"{text} ({place})"
+
+
+def find_user_module(spec: ProtocolSpec) -> str:
+    """Return the module that has the user's part of a protocol, or "" if all its classes are our own."""
+    parts: list[object] = []
+    for role in spec.roles:
+        if isinstance(role.create, partial):  # as for a variant of ZooKeeper's recipe
+            parts += [role.create.func, *role.create.keywords.values()]
+        parts += [role.create, role.storage]
+    for part in filter(callable, [*parts, spec.parameters]):
+        module = getattr(part, "__module__", None) or __name__
+        if not is_our_module(module) and module not in sys.stdlib_module_names:
+            return module
+    return ""
 
 
 def _run_at_most(cluster: Cluster, steps: int) -> None:

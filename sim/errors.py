@@ -70,6 +70,13 @@ class AdapterError(UserError):
     """
 
 
+class ProtocolMistake(UserError):
+    """leadersim's code raised an exception while it ran a user's protocol. The message has the traceback."""
+
+    def __str__(self) -> str:
+        return "\n".join(map(escape, self.args[0].splitlines()))
+
+
 class BusyLoop(LeadersimError):
     """A protocol keeps acting without letting simulated time advance.
 

@@ -30,7 +30,7 @@ from leadersim._explain.screen import Explained
 from leadersim._explain.story import story_of
 from leadersim._run.loading import from_dict, load
 from leadersim._run.replay_command import find_command
-from leadersim._run.single import run
+from leadersim._run.single import rerun
 from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
 from leadersim._sweep.pools import pool_for
 from leadersim._sweep.user_code import UserCode
@@ -150,7 +150,7 @@ def _explain(loaded: Scenario, case: Case, origin: ReplayCommand, jobs: int | No
 def _incident(scenario: Scenario, case: Case) -> tuple[Result, Finding | None, FailureSignature | None]:
     """Return the user's run and what is to be explained in it, even if an exception ends it."""
     try:
-        incident = run(scenario, seed=case["seed"])
+        incident = rerun(scenario, case["seed"], "digest")
     except UserError:
         raise
     except Exception as error:

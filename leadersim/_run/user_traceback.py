@@ -3,9 +3,13 @@
 from __future__ import annotations
 
 import traceback
+from collections.abc import Iterator
+from contextlib import contextmanager
 from typing import NamedTuple
 
-from sim.errors import is_user_code
+from sim.attempt import find_user_module
+from sim.errors import LeadersimError, ProtocolMistake, is_user_code
+from sim.scenario import Scenario
 
 
 class UserTraceback(NamedTuple):
@@ -30,3 +34,24 @@ def user_traceback(error: BaseException | None) -> UserTraceback | None:
             return UserTraceback(file, "".join(traceback.format_exception(type(error), error, entry)).strip())
         entry = entry.tb_next
     return user_traceback(error.__cause__)
+
+
+@contextmanager
+def blame_user_protocol(scenario: Scenario, seed: int) -> Iterator[None]:
+    """Turn what looks like a bug in leadersim into a `ProtocolMistake`, if the protocol is the user's.
+
+    A method that returns the wrong type or lacks an argument fails in its caller, so the traceback has none
+    of the user's frames.
+    """
+    try:
+        yield
+    except (LeadersimError, MemoryError):
+        raise
+    except Exception as error:
+        module = find_user_module(scenario.protocol.spec)
+        if not module or user_traceback(error):
+            raise
+        raise ProtocolMistake(
+            f"the likely cause of this exception (seed {seed}) is a mistake in your module {module}; check "
+            f"what its methods take and return\n{traceback.format_exc()}"
+        ) from None

@@ -31,9 +31,8 @@ def judged(execution: Execution, drive: Callable[[], None]) -> CaseFinding | Non
     except UserError:
         raise
     except (Exception, EndlessLoop, SystemExit) as error:
-        raised = CaseFinding(
-            EXCEPTION, describe_error(error), execution.now_ns, isinstance(error, Livelock | EndlessLoop)
-        )
+        evidence = describe_error(error, execution.setup.spec)
+        raised = CaseFinding(EXCEPTION, evidence, execution.now_ns, isinstance(error, Livelock | EndlessLoop))
     decision = linearizability.check(execution.operations.values())
     if isinstance(decision, linearizability.NotLinearizable):
         execution.world.report(linearizability.PROPERTY, (), decision.evidence)

@@ -35,6 +35,7 @@ from sim.trace.records import BecameLeader
 from tests.support.raft import RaftBench, append, effects_of, election_due, leader, sent, server, tell, vote
 
 CRASH = {"warm_up": "0s", "duration": "20s", "faults": [{"at": "8s", "crash": "leader"}]}
+UNCHANGED = pytest.mark.filterwarnings("ignore:.* overrides no method")
 
 
 @pytest.fixture(autouse=True)
@@ -193,6 +194,7 @@ def test_a_zookeeper_recipe_does_not_wake_up_without_a_connection() -> None:
     assert leaderships(protocol, faults=[{"at": "2s", "isolate": "n1"}]) == []
 
 
+@UNCHANGED
 def test_the_recipe_of_a_zookeeper_variant_cannot_be_set() -> None:
     class Own(ZooKeeperRecipe):
         pass
@@ -208,6 +210,7 @@ def test_the_recipe_of_a_zookeeper_variant_cannot_be_set() -> None:
 @pytest.mark.parametrize(
     ("base", "parent"), [(RaftServer, "raft"), (LeaseContender, "lease"), (ZooKeeperRecipe, "zookeeper")]
 )
+@UNCHANGED
 def test_a_variant_that_changes_nothing_runs_as_its_parent(base: type, parent: str) -> None:
     unchanged = variant(type("Unchanged", (base,), {}))
     results = [leadersim.run({**CRASH, "protocol": protocol}) for protocol in (parent, unchanged)]
@@ -299,6 +302,7 @@ def test_show_describes_only_what_is_true_of_a_variant() -> None:
     assert "Compared with" not in screen
 
 
+@UNCHANGED
 def test_a_variant_never_has_the_name_of_a_built_in_protocol() -> None:
     assert variant(type("Raft", (RaftServer,), {})).name == "raft-variant"
 
