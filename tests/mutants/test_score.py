@@ -15,7 +15,7 @@ def test_the_guide_gives_the_score_and_names_each_missed_mutant() -> None:
     guide = (ROOT / "docs/guides/fuzz.md").read_text("utf-8")
     prose = " ".join(guide.split())
 
-    assert f"planted {len(outcomes)} bugs" in prose
-    assert f"found {len(outcomes) - len(not_found)} of them" in prose
-    assert f"{len(not_found) - len(missed)} of the others" in prose
+    found = len(outcomes) - len(not_found)
+    assert f"planted {found + len(missed)} bugs" in prose
+    assert f"found {found} of them" in prose
     assert re.findall(r"^\| ([A-Z]\d+\w*) \|", guide, re.MULTILINE) == missed

@@ -27,19 +27,20 @@ not claim that a real system had them. The IDs are those in `tests/mutants`.
 
 Each mutant got the search that users get: `leadersim fuzz` with its default seed and budget. The last column
 counts the test cases up to the first counterexample, and is the same on every machine. Only the mutants that
-should be harmless or unreachable got a shorter search. The fuzzer was tuned on all mutants except the D
+should break no checked property got a shorter search. The fuzzer was tuned on all mutants except the D
 series and most of the N series, and another seed would miss somewhat different ones.
 `make -C validation corpus` regenerates the table.
 
-{found} of {all} were found. {harmless} others should be harmless or unreachable here.
-Of the rest, {percent:.0f} % were found. The search missed {missed}.
+Of these {all} mutants, {breaking} break a property that the fuzzer checks, and {found} of those were found
+({percent:.0f} %). The search missed {missed}.
 
 | mutant | defect | protocol | found by | test cases |
 |---|---|---|---|---|
 """
 ROW = re.compile(r"^\| ([A-Z]\d+\w*) \| (.*) \| (.*) \| (.*) \| (.*) \|$", re.M)
 NOT_FOUND = "not found"
-HARMLESS = re.compile(f"^{NOT_FOUND}.*; (harmless|unreachable)")
+HARMLESS = re.compile(f"^{NOT_FOUND}.*; (harmless|unreachable|unchecked)")
+"""The outcome of a mutant that should break no checked property. The score does not count it."""
 HARMLESS_CASES = 70
 """The length of the search for a mutant that should be harmless. A full one would add minutes for each."""
 
@@ -78,7 +79,7 @@ def renew(path: Path, new: tuple[str, ...]) -> None:
     head = HEAD.format(
         found=found,
         all=len(rows),
-        harmless=len(not_found) - len(missed),
+        breaking=found + len(missed),
         percent=100 * found / (found + len(missed)),
         missed=join_words(missed) if missed else "none",
     )

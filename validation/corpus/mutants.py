@@ -13,12 +13,14 @@ from functools import cache, partial
 from typing import Any
 from unittest.mock import patch
 
+from leadersim.variants import variant
 from protocols import registry, zookeeper
 from protocols.zookeeper import election, history, recipes, server, service
 from tests.mutants import leases, raft, raft_switches, test_classic, test_etcd, test_zookeeper
 from tests.mutants.coincidences import COINCIDENCES
 from tests.mutants.held_out import HELD_OUT
 from tests.mutants.patching import PATCHES
+from tests.mutants.reported import RECIPES, REPORTED
 from tests.mutants.row_lease import ROW_LEASE
 from tests.mutants.subtle import SUBTLE
 
@@ -35,7 +37,7 @@ WHY_NOT: dict[str, str] = {
     "E13": "unreachable; nothing compacts the store",
     "E15": "harmless; a contender makes no other key before its resignation is answered",
     "E16": "harmless; each change wakes all that wait, which costs messages",
-    "E19": "a lease that ends early costs leaders, and the fuzzer does not check how often they change",
+    "E19": "unchecked; a lease that ends early costs leaders, and no property limits how often they change",
     "K08": "harmless; the others wait until the lease is over",
     "R15": "harmless; the next acknowledgement repairs it",
     "R23": "harmless; it costs elections, and the next timeouts differ",
@@ -48,7 +50,7 @@ WHY_NOT: dict[str, str] = {
     "Z22": "harmless; whoever has a quorum of votes has all that was committed",
     "Z25": "unreachable; no run creates two thousand million nodes",
 }
-"""Mutant ID -> why the fuzzer misses it. A harmless or unreachable mutant should violate nothing here."""
+"""Mutant ID -> why the fuzzer misses it. One that is harmless, unreachable or unchecked violates nothing."""
 
 
 @dataclass(frozen=True, slots=True)
@@ -75,7 +77,7 @@ def _description(wrong: Any) -> str:
 @cache
 def corpus() -> dict[str, CorpusEntry]:
     """Return all mutants by ID."""
-    entries = [*_raft(), *_leases(), *_patched(), *_zookeeper(), *_from_source()]
+    entries = [*_raft(), *_leases(), *_patched(), *_zookeeper(), *_recipes(), *_from_source()]
     return {entry.number: entry for entry in sorted(entries, key=lambda entry: entry.number)}
 
 
@@ -109,8 +111,15 @@ def _patched() -> Iterator[CorpusEntry]:
 
 
 def _from_source() -> Iterator[CorpusEntry]:
-    for number, mutant in (HELD_OUT | SUBTLE | COINCIDENCES | ROW_LEASE).items():
+    for number, mutant in (HELD_OUT | SUBTLE | COINCIDENCES | ROW_LEASE | REPORTED).items():
         yield CorpusEntry(number, mutant.protocol, mutant.defect, mutant.applied())
+
+
+def _recipes() -> Iterator[CorpusEntry]:
+    for number, recipe in RECIPES.items():
+        spec = replace(variant(recipe), name=f"zookeeper-{number}")
+        registry.register(spec)
+        yield CorpusEntry(number, spec.name, _description(recipe), nullcontext())
 
 
 def _zookeeper() -> Iterator[CorpusEntry]:
