@@ -40,7 +40,7 @@ from sim.syntax.python_values import leaves, of_mapping
 from sim.syntax.trust import Trust, Trusted
 from sim.syntax.yaml_document import to_yaml
 from sim.untrusted.file_kinds import FileKind, detect_file_kind
-from sim.untrusted.files import entries, write_text
+from sim.untrusted.files import entries, needs_trust, write_text
 from sim.workloads.registry import keeps_log
 
 CACHE_VARIABLE = "LEADERSIM_COUNTEREXAMPLES"
@@ -74,6 +74,12 @@ class Corpus:
     used: set[str] = field(default_factory=set)
     _named: dict[Path, Case] = field(default_factory=dict)  # the `scenarios` that did not come in a folder
     _skipped_files: set[Path | str] = field(default_factory=set)
+
+    @property
+    def needs_trust(self) -> bool:
+        """Whether a command needs `--trust` for the code, the data or the links of these files."""
+        folders = [self.folder] if self.folder else []
+        return bool(self.used) or any(map(needs_trust, [*folders, *self.scenarios]))
 
     def add(self, paths: Iterable[Path]) -> None:
         """Add the user's files and folders. Raise UserError if a file that is itself named cannot be used."""

@@ -108,7 +108,7 @@ class FuzzResult(HasVerdict, Displayable):
     file: Path | None = None
     failures: tuple[Failure, ...] = ()
     coverage: Coverage | None = None
-    _needs_trust: bool = False  # whether `scenarios` use code or data of their own
+    _needs_trust: bool = False  # see `Corpus.needs_trust`
     _outs: tuple[Path, ...] = ()  # the files that were named for a counterexample, even if none was found
     _timeline: Sequence[Block] = ()  # of a counterexample that is a scenario
     # Written by the process that searched, since the caller may have another spec.
@@ -354,7 +354,7 @@ class FuzzResult(HasVerdict, Displayable):
         if self.counterexample is None or not self.counterexample._never_elects:
             return
         changed = self.counterexample.case["protocol"].keys() - {"name"}
-        if settings := [name for name in self.scenario["protocol"] if name in changed]:
+        if settings := [f"`{name}`" for name in self.scenario["protocol"] if name in changed]:
             advice = (
                 f"Nobody leads within the deadline once the search changes {join_words(settings)}. If your "
                 "protocol just waits for longer, declare that wait as a duration parameter. If nobody should "

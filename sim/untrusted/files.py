@@ -107,6 +107,15 @@ def resolve_untrusted(path: Path, root: Path | None = None) -> Path:
     return real
 
 
+def needs_trust(path: Path) -> bool:
+    """Return whether a suggested command must have `--trust` to follow the links in a path."""
+    try:
+        resolve_untrusted(path)
+    except OSError:
+        return True
+    return False
+
+
 def _follow(link: Path, root: Path, shown: Path) -> Path:
     # The refusal is the same whether or not the target exists, and quotes only the text of the link.
     with suppress(OSError, RecursionError):

@@ -69,6 +69,12 @@ def test_the_replay_command_keeps_the_trust_that_a_link_needs() -> None:
     assert "--trust" in str(leadersim.run("out/scenarios/s.yaml").replay)
 
 
+def test_the_command_that_continues_a_search_keeps_that_trust(capsys: pytest.CaptureFixture[str]) -> None:
+    status(["fuzz", "bully", "--corpus", "out/corpus", "--cases", "1", "--jobs", "1", "--trust"])
+
+    assert "--trust" in capsys.readouterr().out.partition("continue:")[2]
+
+
 def test_trust_is_not_suggested_for_a_stream(capsys: pytest.CaptureFixture[str]) -> None:
     assert status(["run", "/dev/fd/0"]) == 2
     assert "--trust" not in capsys.readouterr().err

@@ -26,7 +26,7 @@ from leadersim._cli.output.documents import check_out, is_document
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError
 from sim.shell import path_argument, quoted
-from sim.untrusted.files import check_writable, expand_home, write_text
+from sim.untrusted.files import check_writable, expand_home, needs_trust, write_text
 
 if TYPE_CHECKING:
     from leadersim._addons.check.results import Check
@@ -168,7 +168,8 @@ def _write(result: Check, out: Path) -> None:
     if not is_document(out):
         paths = result.save(out)
         if paths:
-            command = quoted(["leadersim", "run", path_argument(paths[0])])
+            trust = ["--trust"] if needs_trust(paths[0]) else []
+            command = quoted(["leadersim", "run", path_argument(paths[0]), *trust])
             say(f"Wrote the scenarios to {out}. Replay one: {command}")
         else:
             say("Nothing was simulated, so no scenario was written.")

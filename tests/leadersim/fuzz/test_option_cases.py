@@ -112,7 +112,7 @@ def test_an_option_with_which_nobody_leads_fails_the_search(monkeypatch: pytest.
 
     assert found.findings[0].fields["property"] == "convergence"
     assert found.scenario["protocol"]["checksums"] is True
-    assert "changes checksums" in " ".join(str(found).split())
+    assert "changes `checksums`" in " ".join(str(found).split())
     monkeypatch.delattr(RejectsEveryGrant, "on_granted")
     assert leadersim.run(found.scenario).verdict.ok
 

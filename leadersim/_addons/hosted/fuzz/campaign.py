@@ -56,5 +56,5 @@ class ServiceCampaign(FuzzCampaign):
             failures=tuple(search.failures),
             coverage=search.coverage,
             _pass_details=describe_pass(self.target, self.stats, search.coverage),
-            _needs_trust=bool(self.corpus.used),
+            _needs_trust=self.corpus.needs_trust,
         )
