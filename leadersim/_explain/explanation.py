@@ -150,7 +150,7 @@ def _explain(loaded: Scenario, case: Case, origin: ReplayCommand, jobs: int | No
 def _incident(scenario: Scenario, case: Case) -> tuple[Result, Finding | None, FailureSignature | None]:
     """Return the user's run and what is to be explained in it, even if an exception ends it."""
     try:
-        incident = rerun(scenario, case["seed"], "digest")
+        incident = rerun(scenario, case["seed"], "digest")  # `run` would turn the exception into a UserError
     except UserError:
         raise
     except Exception as error:

@@ -104,11 +104,14 @@ class ParameterSampler:
     def list_options(self) -> list[Any]:
         """Return the default settings with each other value of each flag or choice, then the fewest nodes."""
         options = [settings for settings in self._options.values() if settings is not None]
-        smallest = self._find_smallest_cluster(self.default)
-        return options if smallest == self.default else [*options, smallest]
+        return options if self.smallest == self.default else [*options, self.smallest]
+
+    @cached_property
+    def smallest(self) -> Any:
+        """The default settings, but with as few nodes in each role as the protocol accepts."""
+        return self._find_smallest_cluster(self.default)
 
     def _find_smallest_cluster(self, current: Any) -> Any:
-        """Return the settings with as few nodes in each role as the protocol accepts."""
         for name in self.sizes:
             for size in range(1, getattr(current, name)):
                 if smaller := self.changed(current, name, size):

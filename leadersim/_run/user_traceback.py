@@ -53,5 +53,5 @@ def blame_user_protocol(scenario: Scenario, seed: int) -> Iterator[None]:
             raise
         raise ProtocolMistake(
             f"the likely cause of this exception (seed {seed}) is a mistake in your module {module}; check "
-            f"what its methods take and return\n{traceback.format_exc()}"
+            f"what its methods take and return, and tell us if they are right\n{traceback.format_exc()}"
         ) from None

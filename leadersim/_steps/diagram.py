@@ -112,7 +112,8 @@ class Diagram:
         self._actions: dict[int, str] = {}  # by the number of the step
         self._last_fired: dict[tuple[NodeId, str], _Row] = {}
         self._firings: Counter[tuple[int, NodeId, str]] = Counter()  # by step and timer
-        self._last_text: dict[tuple[NodeId, NodeId], str] = {}  # of a message, by its source and target
+        # The last message of each link since anything changed. After a change, it may mean something else.
+        self._last_text: dict[tuple[NodeId, NodeId], str] = {}
         self._last_sent: dict[NodeId, _Row] = {}
         self._arrivals: dict[SentMessage, _Row] = {}
         self._sent_in: dict[SentMessage, int] = {}
@@ -159,8 +160,10 @@ class Diagram:
 
     def _add(self, node: NodeId, text: str) -> None:
         self._rows.append(_Row(self._number, node, text))
+        self._last_text.clear()
 
     def _effect(self, text: str) -> None:
+        self._last_text.clear()
         effects = self._rows[-1].effects
         if len(effects) < EFFECTS_MAX:
             effects.append(text)
@@ -214,13 +217,15 @@ class Diagram:
         text = label_of(message)
         if not isinstance(message, Reset) and (values := self._fields(message)):
             text += f": {values}"
-        # A duplicate is a fault, which the reader must see.
-        is_repeat = self._last_text.get((sent.step.source, node)) == text and not sent.has_arrived
-        self._last_text[sent.step.source, node] = text
         delay_ns = self._execution.now_ns - sent.sent_ns
+        rests_on_time = self._execution.assumed.clock_rate_ppm is not None
+        is_late = rests_on_time and delay_ns >= MS
+        is_fault = sent.has_arrived or is_late  # which the reader must see
+        is_repeat = self._last_text.get((sent.step.source, node)) == text and not is_fault
+        self._last_text[sent.step.source, node] = text
         if sent.has_arrived:
             text += f" (duplicate, sent in step {self._sent_in[sent]})"
-        elif self._execution.assumed.clock_rate_ppm is not None and delay_ns >= MS:  # safety rests on time
+        elif is_late:
             text += f" (sent in step {self._sent_in[sent]}, {format_duration(delay_ns)} earlier)"
         elif self._sent_in[sent] < self._number - 1:
             text += f" (sent in step {self._sent_in[sent]})"

@@ -142,11 +142,16 @@ class FairRun:
         be known only to its own leader. It then counts only if that node is running.
         """
         world = self._execution.world
-        leader_term = world.leading[self.leaders[0]]
+        leader = self.leaders[0]
+        # Some protocols, such as kazoo's election, do not promise that an old leader steps down.
+        must_step_down = counts_in_steps(world.conditions, "lasting_split")
+        # If terms need not increase, the node that was elected last is not an old leader, whatever its term.
+        is_newest = leader == world.last_elected and not counts_in_steps(world.conditions, "token_order")
+        if is_newest or not must_step_down:
+            return None
         for node, term in world.last_terms.items():
-            if term > leader_term and (self._are_terms_granted or node in self._nodes):
-                # Some protocols, such as kazoo's election, do not promise that an old leader steps down.
-                return node if counts_in_steps(world.conditions, "lasting_split") else None
+            if term > world.leading[leader] and (self._are_terms_granted or node in self._nodes):
+                return node
         return None
 
     def _needs_write(self) -> bool:

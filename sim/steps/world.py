@@ -54,6 +54,7 @@ class StepWorld:
         stalled: The pending saves of each node whose disk is stalled. Other disks save at once.
         leading: The term of each node that considers itself leader, whether contender or server.
         last_terms: The last term in which each contender led. It is empty if the protocol has no terms.
+        last_elected: The contender that last began to lead in a term, or "".
         conditions: The assumptions that the settings or the events so far have broken.
         soon: The calls that follow as soon as the current handler returns.
     """
@@ -76,6 +77,7 @@ class StepWorld:
         self.stalled: dict[NodeId, deque[PendingSave]] = {}
         self.leading: dict[NodeId, int] = {}
         self.last_terms: dict[NodeId, int] = {}
+        self.last_elected: NodeId = ""
         self.soon: deque[Callable[[], None]] = deque()
         self._releases_lock = spec.releases_lock
         self._post = post
@@ -188,6 +190,7 @@ class StepWorld:
         self.leading[node] = term
         if contends and not terms.invented:
             self.last_terms[node] = term
+            self.last_elected = node
         self.note(node, "led" if contends else "service_led", term)
 
     def follow(self, node: NodeId, reason: str) -> None:

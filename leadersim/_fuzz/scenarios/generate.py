@@ -240,22 +240,28 @@ class CaseGenerator:
         """Return long case `number`. These are numbered apart from the others too, and need `STEPS_MAX`."""
         choices = list_long_cases(self.long_case_assumptions, has_servers=self._has_servers)
         fault, then = choices[number % CASES_PER_SEED % len(choices)]
-        return self._build_long_case(number, fault, then, ignore)
+        return self._build_long_case(number, self._resize(3), fault, then, ignore)
 
     def longest_outage(self, seed: int, ignore: Collection[str] = ()) -> Fragment:
         """Return the first recovery case of `long_faults`. Choosing its length takes a run."""
-        return self._build_long_case(seed, TOTAL_OUTAGE, Then.RECOVER_LATE, ignore)
+        return self._build_long_case(seed, self._resize(3), TOTAL_OUTAGE, Then.RECOVER_LATE, ignore)
+
+    def smallest_outage(self, seed: int, ignore: Collection[str] = ()) -> Fragment:
+        """Return a case in which the smallest cluster must recover from an outage and a restart."""
+        return self._build_long_case(seed, self.sampler.smallest, TOTAL_OUTAGE, Then.RECOVER, ignore)
 
     @property
     def long_case_assumptions(self) -> Assumptions:
         """What the protocol tolerates with the settings of the long cases."""
         return strictest_assumptions(self.spec, self._resize(3))
 
-    def _build_long_case(self, number: int, fault: Fragment, then: Then, ignore: Collection[str]) -> Fragment:
+    def _build_long_case(
+        self, number: int, parameters: Any, fault: Fragment, then: Then, ignore: Collection[str]
+    ) -> Fragment:
         """Return a case with these phases: start, long fault, gap, next failover, gap, healing, deadline."""
         rng = Seed(number).stream(f"{self.stream_name} long")
-        config = self._sample_config(rng, True, True, self._resize(3))
-        config = replace(config, tolerates=self.long_case_assumptions)
+        config = self._sample_config(rng, True, True, parameters)
+        config = replace(config, tolerates=strictest_assumptions(self.spec, parameters))
         timeout_ns = find_longest_timer(self.spec, config.parameters)
         long_ns = choose_length(timeout_ns, config.probed.steps_per_ns)
         within_ns = min(LONG_DEADLINE * timeout_ns, long_ns)

@@ -88,7 +88,7 @@ class StepScheduler:
         self._turn = self._progress_at = self._recovery_events = self.elections = 0
         self._seen: Counter[str] = Counter()  # messages by class, and timers by name
         self._last_heard: dict[NodeId, NodeId] = {}
-        self._requester = ""  # the contender whose message a server has received last
+        self._requester = ""  # the contender whose message was last due for delivery
         self._reactions: list[Move] = []
         self._commands: list[Move] = []  # what a leader can be asked for, each as often as its weight
         self._lease_timer = ""  # the timer that last ended a leadership

@@ -81,6 +81,13 @@ class WaitsForAPeer(raft.Server):
             super().become_leader()
 
 
+class SleepsAfterRestart(raft.Server):
+    def start(self) -> None:
+        if len(self.servers) > 1 or self.current_term == 0:
+            super().start()
+
+
+SLEEPS_ALONE = with_process(raft.SPEC, SleepsAfterRestart)
 NEEDS_A_PEER = with_process(raft.SPEC, WaitsForAPeer)
 REFUSES_ONE_NODE = replace(NEEDS_A_PEER, check=lambda parameters: ["too few"] * (parameters.nodes < 2))
 DEAD_OPTION = replace(with_process(lease.SPEC, RejectsEveryGrant), parameters=Parameters)
@@ -129,6 +136,14 @@ def test_a_dead_option_fails_even_if_it_needs_other_settings(spec: str) -> None:
 def test_the_smallest_cluster_must_elect_a_leader_unless_it_is_refused() -> None:
     assert list_violations(f"{__name__}:NEEDS_A_PEER") == ["convergence"]
     assert list_violations(f"{__name__}:REFUSES_ONE_NODE") == []
+
+
+@pytest.mark.slow
+def test_the_smallest_cluster_must_also_recover_from_a_restart() -> None:
+    found = leadersim.fuzz(f"{__name__}:SLEEPS_ALONE", cases=200)
+
+    assert found.status == "fail"
+    assert found.scenario["protocol"]["nodes"] == 1
 
 
 def test_the_smallest_cluster_has_the_fewest_valid_nodes_in_each_role() -> None:

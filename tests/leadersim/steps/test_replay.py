@@ -184,6 +184,15 @@ def test_repeated_heartbeats_are_folded_except_the_first_and_the_last() -> None:
     assert draw_example_raft(steps, verbose=True).count("heartbeat: term=1") == 10
 
 
+def test_the_first_heartbeat_after_a_change_is_not_folded() -> None:
+    """The same message may mean something else to a node that has restarted."""
+    restart = [{"node": "n2", "do": "crash"}, {"node": "n2", "do": "restart"}]
+
+    drawn = draw_example_raft([*ELECTION, *5 * HEARTBEAT, *restart, *5 * HEARTBEAT])
+
+    assert drawn.count("heartbeat: term=1") == 3  # the first, the one after the restart, and the last
+
+
 def test_a_duplicate_among_heartbeats_is_not_folded() -> None:
     duplicate = HEARTBEAT[1] | {"nth": 2}
 

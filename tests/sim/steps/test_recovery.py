@@ -9,7 +9,7 @@ import pytest
 
 import leadersim
 from leadersim.examples import lease, raft
-from leadersim.protocol import NodeId, Stop
+from leadersim.protocol import Assumptions, NodeId, Stop
 from leadersim.variants import ZooKeeperRecipe, variant
 from sim.steps import fair_run
 from tests.mutants import short
@@ -52,6 +52,14 @@ class NeverGivesUp(lease.Contender):
         self.request_timer.cancel()
 
 
+class CountsDown(lease.Server):
+    def on_acquire(self, contender: NodeId, request: lease.Acquire) -> None:
+        if self.host.now() >= self.expires_at:
+            self.lease = lease.Lease(contender, (self.lease.token or 100) - 1)
+            self.expires_at = self.host.now() + self.ttl
+        super().on_acquire(contender, request)
+
+
 class IgnoresExpiry(ZooKeeperRecipe):
     def interrupt(self, reason: str) -> None:
         pass
@@ -82,6 +90,10 @@ class WaitsAtStop(lease.Contender):
 WAITS_AT_STOP = short.with_process(lease.SPEC, WaitsAtStop)
 NEVER_STEPS_DOWN = short.with_process(raft.SPEC, NeverStepsDown)
 NEVER_GIVES_UP = replace(short.with_process(lease.SPEC, NeverGivesUp), exclusive_leadership=False)
+UNORDERED = replace(
+    short.with_process(lease.SPEC, CountsDown, "server"),
+    assumptions=Assumptions(properties=("token_order",), unguaranteed_because="its tokens count down"),
+)
 IGNORES_EXPIRY = variant(IgnoresExpiry)
 UNDECLARED_VOTES = replace(raft.SPEC, guarantees=())
 NEVER_GRANTS = short.with_process(lease.SPEC, NeverGrants, "server")
@@ -132,6 +144,10 @@ def test_a_lease_holder_with_an_old_token_is_no_recovery() -> None:
 
     assert failed.findings[0].fields["property"] == "convergence"
     assert recover_after(steps, LEASE, nodes=2)
+
+
+def test_a_lower_token_is_not_an_older_one_if_the_protocol_promises_no_order() -> None:
+    assert recover_after([*ACQUIRE, *do("crash", "n1")], f"{__name__}:UNORDERED", nodes=2)
 
 
 @pytest.mark.parametrize(
