@@ -312,8 +312,8 @@ def assume(parameters: KubernetesParameters) -> Iterator[Assumptions]:
 
     IsLeader() only compares identities, so a partitioned leader that relies on it never stops. Otherwise, if
     the timers leave a margin, the guarantee holds until a leader uses it up by a release after a failed
-    renewal (`LeaderElector.run`) or by a late reply (`LeaderElector._watch_margin`), or releases the Lease of
-    its successor (`LeaderElector.release`).
+    renewal (`LeaderElector.run`) or by a late reply (`LeaderElector._watch_margin`), releases the Lease of
+    its successor (`LeaderElector.release`), or repeats a renewal time (`LeaderElector._watch_wall_clock`).
     """
     yield _divide_margin(parameters)
     if parameters.unsafe:
@@ -531,6 +531,7 @@ class LeaderElector(TcpContender):
         self._health = host.timer("health check", self._check_health)
         self._slack = parameters.unnoticed + (_divide_margin(parameters).delay_ns or 0)
         self._changed: tuple[LeaderElectionRecord | None, int] = None, 0  # see `_watch_margin`
+        self._latest_renewal_s = 0  # see `_watch_wall_clock`
         self._round_trip = 0  # from that change to the latest successful write
         self._margin = host.timer("margin", self._on_margin_used)
 
@@ -683,6 +684,7 @@ class LeaderElector(TcpContender):
         compared = request.record.round_for_comparison()
         if compared != self._changed[0]:
             self._changed = compared, self.host.now()
+        self._watch_wall_clock(compared)
         reply: WriteReply | None = yield from self._ask(request, deadline)
         written = self._accept_write(reply)
         if written:
@@ -695,6 +697,19 @@ class LeaderElector(TcpContender):
         self.observed = reply.lease
         self._note_observation()
         return True
+
+    def _watch_wall_clock(self, compared: LeaderElectionRecord) -> None:
+        """Report a renewal whose time this leader may have written before, as its wall clock was set back.
+
+        This is not part of client-go. A standby that last read the earlier record sees no change, and takes
+        the Lease while the leader still renews it.
+        """
+        renewal_s = compared.renew_time
+        if not self._is_leader() or renewal_s >= self._latest_renewal_s:
+            self._latest_renewal_s = renewal_s
+        elif renewal_s >= compared.acquire_time:
+            for property in ("exclusive_leadership", "token_order"):
+                self.host.note("condition_broken", property, "renewed after its wall clock was set back")
 
     def _watch_margin(self) -> None:
         """Report if this leadership outlasts the Lease because a write succeeded late.

@@ -391,6 +391,22 @@ def test_a_renewal_that_is_answered_after_the_lease_may_have_ended_voids_the_gua
     assert (Noted("reply_late", ("token_order", delay_s * SECOND)) in solo.host.effects) == is_broken
 
 
+@pytest.mark.parametrize(("step_s", "is_broken"), [(1, False), (5, True), (3600, False)])
+def test_a_renewal_that_may_look_like_an_earlier_one_voids_the_guarantees(
+    step_s: int, is_broken: bool
+) -> None:
+    """Renewals are 2 s apart. A step of an hour leads to times before this leadership, which are new."""
+    solo = leader()
+    for version in range(3, 13):
+        renewed(solo, version)
+    solo.sent()
+    solo.host.wall_ns -= step_s * SECOND
+    solo.fire()
+
+    notes = [effect.kind for effect in solo.host.effects if isinstance(effect, Noted)]
+    assert ("condition_broken" in notes) == is_broken
+
+
 def test_a_refused_renewal_is_retried_at_the_next_tick_of_the_retry_period() -> None:
     """PollUntilContextTimeout counts from the first attempt, however long the reply took."""
     solo = leader()
