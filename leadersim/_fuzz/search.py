@@ -344,7 +344,8 @@ def _run_recovery_cases(target: FuzzTarget, scenarios: CaseGenerator, seed: int)
     if tolerates_any_pause:
         for case in list_simultaneous_resumes(longest, deadline_ns):
             yield _run(target, Trial(case, STEPS_MAX), is_long=True)
-    yield _run(target, Trial(scenarios.smallest_outage(seed, target.ignore), STEPS_MAX), is_long=True)
+    for case in scenarios.list_smallest_cases(seed, target.ignore):
+        yield _run(target, Trial(case, STEPS_MAX), is_long=True)
 
 
 @quiet_collector()  # the simulated world becomes garbage only when the result of `explore` is dropped

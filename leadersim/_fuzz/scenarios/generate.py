@@ -24,7 +24,7 @@ and found none of the seven harmful mutants that the fuzzer misses, in a minute 
 from __future__ import annotations
 
 import re
-from collections.abc import Collection
+from collections.abc import Collection, Iterator
 from dataclasses import dataclass, replace
 from functools import cached_property, lru_cache
 from typing import Any
@@ -43,6 +43,7 @@ from leadersim._fuzz.scenarios.long_faults import (
     choose_length,
     find_longest_phase,
     list_long_cases,
+    list_long_faults,
     measure_longest_outage,
 )
 from leadersim._fuzz.scenarios.probe import EventProfile, ProbeResult, can_be_fenced, probe, profile_events
@@ -246,9 +247,11 @@ class CaseGenerator:
         """Return the first recovery case of `long_faults`. Choosing its length takes a run."""
         return self._build_long_case(seed, self._resize(3), TOTAL_OUTAGE, Then.RECOVER_LATE, ignore)
 
-    def smallest_outage(self, seed: int, ignore: Collection[str] = ()) -> Fragment:
-        """Return a case in which the smallest cluster must recover from an outage and a restart."""
-        return self._build_long_case(seed, self.sampler.smallest, TOTAL_OUTAGE, Then.RECOVER, ignore)
+    def list_smallest_cases(self, seed: int, ignore: Collection[str] = ()) -> Iterator[Fragment]:
+        """Yield a case for each long fault, from which the smallest cluster must recover."""
+        smallest = self.sampler.smallest
+        for fault in list_long_faults(strictest_assumptions(self.spec, smallest), self._has_servers):
+            yield self._build_long_case(seed, smallest, fault, Then.RECOVER, ignore)
 
     @property
     def long_case_assumptions(self) -> Assumptions:

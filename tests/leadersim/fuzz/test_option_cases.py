@@ -87,6 +87,14 @@ class SleepsAfterRestart(raft.Server):
             super().start()
 
 
+class SulksAfterExpiry(lease.Contender):
+    def on_expiry(self) -> None:
+        super().on_expiry()
+        if self.parameters.nodes == 1:
+            self.request_timer.cancel()
+
+
+SULKS_ALONE = with_process(lease.SPEC, SulksAfterExpiry)
 SLEEPS_ALONE = with_process(raft.SPEC, SleepsAfterRestart)
 NEEDS_A_PEER = with_process(raft.SPEC, WaitsForAPeer)
 REFUSES_ONE_NODE = replace(NEEDS_A_PEER, check=lambda parameters: ["too few"] * (parameters.nodes < 2))
@@ -139,8 +147,10 @@ def test_the_smallest_cluster_must_elect_a_leader_unless_it_is_refused() -> None
 
 
 @pytest.mark.slow
-def test_the_smallest_cluster_must_also_recover_from_a_restart() -> None:
-    found = leadersim.fuzz(f"{__name__}:SLEEPS_ALONE", cases=200)
+@pytest.mark.parametrize("spec", ["SLEEPS_ALONE", "SULKS_ALONE"])
+def test_the_smallest_cluster_must_also_recover_from_faults(spec: str) -> None:
+    """The first bug needs a restart, and a restart would hide the second."""
+    found = leadersim.fuzz(f"{__name__}:{spec}", cases=200)
 
     assert found.status == "fail"
     assert found.scenario["protocol"]["nodes"] == 1
