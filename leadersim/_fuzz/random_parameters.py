@@ -40,7 +40,12 @@ def timeouts_of(spec: ProtocolSpec, parameters: Any) -> list[int]:
         if field.metadata["unit"].startswith("duration"):
             value = getattr(parameters, field.name)
             durations += value if isinstance(value, tuple) else [value]  # a range has two ends
-    durations.append(longest_timer(parameters))  # a timeout counted in ticks is not a duration setting
+    longest_ns = longest_timer(parameters)  # a timeout counted in ticks is not a duration setting
+    # Nomad derives its timers from a multiplier. A latency that suits the longest would outlast its lease.
+    are_shorter_timers_hidden = all(ns == 0 or ns > longest_ns for ns in durations)
+    durations.append(longest_ns)
+    if are_shorter_timers_hidden:
+        durations.append(longest_ns // 10)
     if constant_ns := observe(spec).constant_ns:
         durations += [constant_ns // 10, constant_ns]  # its shorter constants are unknown
     return [ns for ns in dict.fromkeys(durations) if ns >= MS] or [*spec.times_ns]

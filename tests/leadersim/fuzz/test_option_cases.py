@@ -9,7 +9,7 @@ import pytest
 
 import leadersim
 from leadersim._fuzz.passed import describe_pass
-from leadersim._fuzz.random_parameters import ParameterSampler
+from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, run_family
 from leadersim.examples import lease, raft
@@ -205,3 +205,10 @@ def test_a_setting_that_is_kept_is_in_no_option() -> None:
 @pytest.mark.parametrize("protocol", PROTOCOLS)
 def test_option_cases_raise_no_false_alarm(protocol: str) -> None:
     assert list_violations(protocol) == []
+
+
+def test_latencies_are_chosen_for_the_shorter_timers_that_a_multiplier_hides() -> None:
+    """Nomad's leader lease lasts for 500 ms. The search blamed Nomad for a network that was slower."""
+    spec = registry.get("nomad-cluster")
+
+    assert min(timeouts_of(spec, spec.parameters())) <= SECOND // 2
