@@ -99,9 +99,11 @@ def _listed_files(config: pytest.Config) -> set[Path]:
     """Return the files that `leadersim_scenarios` names. An entry that matches none is a usage error."""
     listed: set[Path] = set()
     for pattern in config.getini("leadersim_scenarios"):
-        matches = [config.rootpath / name for name in glob(pattern, root_dir=config.rootpath, recursive=True)]
-        scenarios = {file.resolve() for match in matches for file in _find_yaml_files(match)}
-        scenarios |= {match.resolve() for match in matches if _is_json_scenario(match)}
+        scenarios: set[Path] = set()
+        for name in glob(pattern, root_dir=config.rootpath, recursive=True):
+            match = config.rootpath / name
+            files = [match] if _is_json_scenario(match) else _find_yaml_files(match)
+            scenarios.update(file.resolve() for file in files)
         if not scenarios:
             message = f"leadersim_scenarios: {pattern!r} matches no YAML file in {config.rootpath}"
             raise pytest.UsageError(message)

@@ -45,9 +45,15 @@ def run_recovery_cases(protocol: str) -> list[CaseOutcome]:
     return outcomes
 
 
+def run_back_off_cases(protocol: str) -> list[CaseOutcome]:
+    """Return the outcomes of the recovery cases, except those of the smallest cluster."""
+    outcomes = run_recovery_cases(protocol)
+    return [outcome for outcome in outcomes if outcome.trial.case["protocol"].get("nodes") != 1]
+
+
 @pytest.mark.slow
 def test_a_simultaneous_resume_finds_a_timeout_without_jitter() -> None:
-    *_, resumed = run_recovery_cases("tests.mutants.short:LOSES_JITTER")
+    *_, resumed = run_back_off_cases("tests.mutants.short:LOSES_JITTER")
 
     assert resumed.finding is not None
     assert resumed.finding.property == "progress"
@@ -59,7 +65,7 @@ def test_a_capped_back_off_passes_and_is_timed_beyond_the_first_deadline(
 ) -> None:
     monkeypatch.setattr(BacksOffForEver, "cap", 60 * MINUTE)
 
-    (outcome,) = run_recovery_cases(BACKS_OFF)
+    (outcome,) = run_back_off_cases(BACKS_OFF)
 
     assert outcome.finding is None
     deadline_ns = duration(outcome.trial.case["liveness"]["within"])
@@ -76,7 +82,7 @@ def test_an_exception_late_in_the_outage_is_reported(monkeypatch: pytest.MonkeyP
 
     monkeypatch.setattr(BacksOffForEver, "cap", property(cap))
 
-    (outcome,) = run_recovery_cases(BACKS_OFF)
+    (outcome,) = run_back_off_cases(BACKS_OFF)
 
     assert outcome.finding is not None
     assert outcome.finding.property == "exception"
@@ -84,7 +90,7 @@ def test_an_exception_late_in_the_outage_is_reported(monkeypatch: pytest.MonkeyP
 
 @pytest.mark.slow
 def test_a_slow_recovery_is_tested_again_after_a_longer_outage() -> None:
-    first, longer = run_recovery_cases(f"{__name__}:ALSO_TICKS")
+    first, longer = run_back_off_cases(f"{__name__}:ALSO_TICKS")
 
     assert first.finding is None
     assert longer.finding is not None
@@ -92,7 +98,7 @@ def test_a_slow_recovery_is_tested_again_after_a_longer_outage() -> None:
 
 @pytest.mark.slow
 def test_a_tiny_setting_does_not_make_the_cases_invalid() -> None:
-    assert [outcome.finding for outcome in run_recovery_cases(f"{__name__}:TINY_SETTING")] == [None, None]
+    assert [outcome.finding for outcome in run_back_off_cases(f"{__name__}:TINY_SETTING")] == [None, None]
 
 
 def test_a_recovery_includes_neither_the_outage_nor_the_next_failover() -> None:
