@@ -10,7 +10,7 @@
 7. A failed check fails. Otherwise an unknown one is inconclusive. Otherwise the runs pass (`verdict_of`).
 8. Every command, Python and pytest follow these rules.
 
-Whether a violation counts was decided during the run, by `sim.monitors.guarantees`.
+Whether a violation counts was decided during the run, by `sim.guarantees.guarantees`.
 """
 
 from __future__ import annotations

@@ -18,7 +18,7 @@ from sim.untrusted.files import follow_argument
 
 if TYPE_CHECKING:
     from analysis.tables.per_run import Source
-    from sim.engine.recorder import Level
+    from sim.kernel.recorder import Level
 
 
 @checked

@@ -1,6 +1,6 @@
 """What each model was compared with, how it deviates, and when that matters, from `accuracy.yaml`.
 
-`sim.cluster.known_limitations` finds the limitations whose conditions a run has met.
+`sim.caveats.known_limitations` finds the limitations whose conditions a run has met.
 """
 
 from __future__ import annotations

@@ -12,12 +12,12 @@ from typing import TYPE_CHECKING, Any
 from protocols.api import ProtocolSpec
 from protocols.common.callbacks import NeverRuns
 from sim.cluster.cluster import Cluster
-from sim.engine import run_limits
-from sim.engine.garbage_collection import quiet_collector
-from sim.engine.kernel import LAST_KEY, Livelock
-from sim.engine.recorder import Level
-from sim.engine.watchdog import KNOWN_S, EndlessLoop, watch_for_loops
 from sim.errors import AdapterCrashed, UserError, is_our_module, list_user_places, place_of
+from sim.kernel import run_limits
+from sim.kernel.garbage_collection import quiet_collector
+from sim.kernel.kernel import LAST_KEY, Livelock
+from sim.kernel.recorder import Level
+from sim.kernel.watchdog import KNOWN_S, EndlessLoop, watch_for_loops
 from sim.run import build, execute, extract_run, topology_of
 from sim.trace.records import kind_of
 from sim.trace.run_data import Run

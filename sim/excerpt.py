@@ -5,7 +5,7 @@ from __future__ import annotations
 from functools import partial
 from typing import TYPE_CHECKING
 
-from sim.engine.garbage_collection import quiet_collector
+from sim.kernel.garbage_collection import quiet_collector
 from sim.run import build, execute, topology_of
 from sim.trace.node_names import NodeNames
 from sim.trace.records import Noted, Record, TimerFired, TimerSet, WriteReachedStore

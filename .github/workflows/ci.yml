@@ -42,4 +42,4 @@ jobs:
           python -m pytest --numprocesses auto
           tests/e2e/test_portability.py tests/e2e/test_untrusted_folder.py tests/e2e/test_process_state.py
           tests/e2e/test_pytest_plugin.py tests/golden/test_screens.py tests/golden/test_transcripts.py
-          tests/leadersim/cli/test_interruptions.py tests/sim/engine/test_memory_limits.py tests/leadersim/play/test_play.py
+          tests/leadersim/cli/test_interruptions.py tests/sim/kernel/test_memory_limits.py tests/leadersim/play/test_play.py

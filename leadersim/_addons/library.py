@@ -47,8 +47,8 @@ from leadersim.protocol import (
     message,
     record,
 )
-from sim.engine import run_limits
 from sim.interface import call_cache
+from sim.kernel import run_limits
 
 VERSION = 1
 """The version of the format of events and answers."""

@@ -27,7 +27,7 @@ from leadersim._cases.editing import Case
 from leadersim._run.loading import from_dict
 from sim.attempt import EXCEPTION, Attempt, attempt, attempt_twice, not_deterministic
 from sim.cluster.cluster import Cluster
-from sim.engine.run_limits import EVENTS_MAX
+from sim.kernel.run_limits import EVENTS_MAX
 from sim.scenario.expectations import SAFETY, expand_safety
 from sim.steps.observation import find_longest_timer
 from sim.syntax.quantities import duration, write_duration

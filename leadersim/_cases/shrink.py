@@ -33,8 +33,8 @@ from leadersim._cases.oracle import with_healing_at
 from leadersim._run.loading import from_dict
 from protocols.api import SECOND
 from sim.cluster.topology import Topology
-from sim.engine.run_limits import work_s
 from sim.errors import UserError
+from sim.kernel.run_limits import work_s
 from sim.syntax.quantities import duration, is_duration, write_duration
 from sim.syntax.times import read_time_in
 
@@ -81,7 +81,7 @@ NEEDLESS = (
 def shrink(case: Case, fails: Fails, budget_s: float) -> Case:
     """Return the simplest failing case found, or `case` itself if it does not fail.
 
-    `budget_s` is measured by `sim.engine.run_limits.work_s`, not by a clock, so the result is reproducible.
+    `budget_s` is measured by `sim.kernel.run_limits.work_s`, not by a clock, so the result is reproducible.
     """
     started_s = work_s()
     at_ns = fails(case)

@@ -42,8 +42,8 @@ from leadersim._explain.stretching import stretch_faults
 from leadersim._run.loading import from_dict
 from leadersim._run.single import rerun
 from leadersim._sweep.pools import Pool
-from sim.engine.run_limits import work_s
 from sim.errors import UserError
+from sim.kernel.run_limits import work_s
 from sim.syntax.yaml_document import Document, parse_value
 
 FAILURES_WANTED = 12
@@ -168,7 +168,7 @@ def diagnose(
 ) -> Diagnosis:
     """Explain why a test case fails with the given signature.
 
-    `budget_s` is the approximate effort, in the seconds of `sim.engine.run_limits.work_s`. The seeds of each
+    `budget_s` is the approximate effort, in the seconds of `sim.kernel.run_limits.work_s`. The seeds of each
     variant run in `pool`, which does not affect the result. `tolerated` has the codes of the findings that a
     mitigation may leave, and `likely` the mitigations that are tried first, beyond the budget.
 

@@ -22,7 +22,7 @@ from leadersim._explain.injected import InjectedFault
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import between
 from protocols.api import SECOND
-from sim.monitors.assumptions import ratio
+from sim.guarantees.assumptions import ratio
 from sim.trace.cluster_state import ClusterState
 from sim.trace.records import ClockRead, Crashed, FaultStarted, Paused, Resumed, Started
 from sim.trace.wording import join_words

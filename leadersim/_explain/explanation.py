@@ -36,10 +36,10 @@ from leadersim._sweep.pools import pool_for
 from leadersim._sweep.user_code import UserCode
 from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, attempt_twice, not_deterministic
-from sim.engine.run_limits import EVENTS_MAX, work_s
 from sim.errors import UserError
 from sim.interface import one_call
 from sim.invariants import PROPERTIES
+from sim.kernel.run_limits import EVENTS_MAX, work_s
 from sim.scenario import Scenario
 from sim.scenario.model import write_warm_up
 from sim.syntax.trust import Trusted

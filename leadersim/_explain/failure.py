@@ -20,10 +20,10 @@ from leadersim._run.loading import from_dict, load_variant
 from leadersim._run.single import simulate
 from protocols.api import SECOND
 from sim.attempt import EXCEPTION, Attempt, attempt
-from sim.engine.run_limits import EVENTS_MAX
 from sim.errors import BusyLoop
 from sim.faults import NAME
 from sim.invariants import PROPERTIES
+from sim.kernel.run_limits import EVENTS_MAX
 from sim.scenario import Scenario
 from sim.trace.expectation import VIOLATION_PREFIX, Expectation
 from sim.trace.records import Violated

@@ -39,7 +39,7 @@ from protocols.common.validation import round_up
 from sim.cluster.topology import Topology
 from sim.errors import ScenarioError
 from sim.faults.base import Fault
-from sim.monitors.assumptions import PPB_PER_PPM, combine, strictest_assumptions
+from sim.guarantees.assumptions import PPB_PER_PPM, combine, strictest_assumptions
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import quantiles
 from sim.scenario import Scenario

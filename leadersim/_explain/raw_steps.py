@@ -14,7 +14,7 @@ from typing import Any
 from leadersim._explain.step import ChainStep, chain_step
 from leadersim._explain.traffic import Traffic, between
 from protocols.api import MS, SECOND
-from sim.engine.kernel import LONG_AGO_NS
+from sim.kernel.kernel import LONG_AGO_NS
 from sim.trace.records import FsyncCompleted, Message, SaveStarted, TimerFired
 
 MAX_HOPS = 6

@@ -10,7 +10,7 @@ from typing import TypeVar
 
 from protocols.api import Refused
 from protocols.common import tcp
-from sim.engine.kernel import LONG_AGO_NS
+from sim.kernel.kernel import LONG_AGO_NS
 from sim.trace.records import FsyncCompleted, Message, Record, SaveStarted, TimerFired, WriteReachedStore
 from sim.workloads.resource import StoreWrite
 

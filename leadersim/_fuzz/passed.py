@@ -10,7 +10,7 @@ from leadersim._fuzz.random_parameters import ParameterSampler
 from leadersim._fuzz.search import FuzzStats, FuzzTarget
 from leadersim._fuzz.service_results import Coverage
 from protocols.api import SECOND, Assumptions, ProtocolSpec
-from sim.monitors.assumptions import PPB_PER_PPM, ratio, strictest_assumptions
+from sim.guarantees.assumptions import PPB_PER_PPM, ratio, strictest_assumptions
 from sim.trace.wording import join_words
 
 _FAULTS = {

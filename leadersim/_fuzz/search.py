@@ -49,9 +49,9 @@ from leadersim._sweep.pools import Pool
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, Attempt
-from sim.engine.garbage_collection import quiet_collector
-from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
+from sim.kernel.garbage_collection import quiet_collector
+from sim.kernel.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.rng.streams import Seed
 from sim.steps.file import has_steps, takes_steps
 from sim.steps.observation import observe

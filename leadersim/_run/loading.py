@@ -30,7 +30,7 @@ from protocols.api import (
     timer_fields,
     with_effective_values,
 )
-from sim.cluster.shared_timing import find_shared_timing
+from sim.caveats.shared_timing import find_shared_timing
 from sim.errors import ScenarioError, UserError, reject_input
 from sim.interface import is_command_line
 from sim.run import topology_of

@@ -8,9 +8,9 @@ from analysis.measures import linearizability
 from leadersim._cases.oracle import CaseFinding
 from protocols.common.callbacks import NeverRuns
 from sim.attempt import EXCEPTION, describe_error
-from sim.engine.kernel import Livelock
-from sim.engine.watchdog import EndlessLoop, watch_for_loops
 from sim.errors import UserError
+from sim.kernel.kernel import Livelock
+from sim.kernel.watchdog import EndlessLoop, watch_for_loops
 from sim.steps.execution import Execution, StepPreempted, TooManyTimers
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Collection
 
 from sim.accuracy import NOTABLE_DRIFT_PPB
-from sim.engine.network.spec import LinkSpec
+from sim.network.spec import LinkSpec
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import find_slowest, quantiles
 from sim.scenario import Scenario

@@ -2,15 +2,15 @@
 
 from __future__ import annotations
 
-from sim.engine.clock import BILLION, Clock
-from sim.engine.disk import Disk
-from sim.engine.kernel import Kernel, Steps
-from sim.engine.world import World
+from sim.kernel.kernel import Kernel, Steps
+from sim.nodes.clock import BILLION, Clock
+from sim.nodes.disk import Disk
 from sim.rng.sampling import Sampler
 from sim.rng.streams import Stream
 from sim.scenario.hardware import Ntp, RandomWalk
 from sim.scenario.model import Scenario
 from sim.trace.records import ClockChanged, ClockRead
+from sim.world import World
 
 
 def start_background(world: World, scenario: Scenario) -> None:

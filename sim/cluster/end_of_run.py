@@ -7,8 +7,8 @@ from dataclasses import fields
 from typing import TYPE_CHECKING, Any
 
 from protocols.common.tcp import MAXIMUM_RTO
-from sim.engine.clock import BILLION
-from sim.engine.kernel import LONG_AGO_NS
+from sim.kernel.kernel import LONG_AGO_NS
+from sim.nodes.clock import BILLION
 from sim.trace.cluster_state import ClusterState
 from sim.trace.records import (
     BecameLeader,
@@ -22,8 +22,8 @@ from sim.trace.records import (
 from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:
-    from sim.engine.world import AwaitedDeliveries, World
     from sim.faults.nemesis import FaultEnd
+    from sim.world import AwaitedDeliveries, World
 
 RECOVERY_TIMERS = 10
 """The default recovery bound, in multiples of the protocol's longest timer."""

@@ -3,8 +3,8 @@
 from __future__ import annotations
 
 from protocols.api import DeleteLock
-from sim.engine.world import World
 from sim.trace.records import BecameLeader, LockDeleted
+from sim.world import World
 
 
 class LockDeletions:

@@ -6,8 +6,8 @@ from dataclasses import replace
 
 from protocols.api import find_main_timer
 from sim.cluster.end_of_run import RECOVERY_TIMERS
-from sim.engine.world import World
 from sim.trace.records import get_start
+from sim.world import World
 
 
 def watch_undeclared_lease(world: World) -> None:

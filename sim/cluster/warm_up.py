@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING, NamedTuple
 
 from protocols.api import SECOND, fields_of_kind, timeout_fields
 from protocols.api.parameters import ParameterKind
-from sim.engine.network.spec import LinkSpec
+from sim.network.spec import LinkSpec
 from sim.rng.distributions import Distribution
 from sim.rng.sampling import find_slowest, quantiles
 from sim.rng.streams import Seed

@@ -19,7 +19,7 @@ from sim.syntax.selectors import Nodes, list_known_targets
 from sim.trace.wording import name_nodes, were
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
+    from sim.nodes.node import Node
     from sim.trace.records import FaultStarted
 
 DaemonKey = Annotated[

@@ -21,8 +21,8 @@ from sim.trace.records import ClockChanged, DiskWritten, FaultStarted
 from sim.trace.wording import name_parts
 
 if TYPE_CHECKING:
-    from sim.engine.disk import Disk
-    from sim.engine.node import Node
+    from sim.nodes.disk import Disk
+    from sim.nodes.node import Node
 
 
 class _OneOf(Model):

@@ -31,7 +31,7 @@ from sim.trace.wording import LISTED_MAX, join_words, name_nodes, were
 if TYPE_CHECKING:
     from protocols.api import Group, ProtocolSpec
     from protocols.common.tcp import Connection
-    from sim.engine.kernel import Steps
+    from sim.kernel.kernel import Steps
     from sim.trace.records import FaultStarted
 
 _ALL = Selector(("all",))

@@ -26,7 +26,7 @@ from sim.syntax.selectors import Fitness, Targets, list_known_targets
 from sim.trace.wording import name_nodes, name_parts, were
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
+    from sim.nodes.node import Node
     from sim.trace.records import FaultStarted
 
 RestartAfter = Annotated[

@@ -16,7 +16,7 @@ from sim.syntax.mistakes import Mistake
 from sim.syntax.quantities import write_duration
 
 if TYPE_CHECKING:
-    from sim.engine.kernel import Steps
+    from sim.kernel.kernel import Steps
     from sim.trace.records import FaultStarted
 
 

@@ -25,8 +25,8 @@ from sim.trace.records import kind_of
 
 if TYPE_CHECKING:
     from protocols.common.tcp import Connection
-    from sim.engine.world import World
     from sim.rng.streams import Stream
+    from sim.world import World
 
 REQUEST_SENT = "request_sent"
 EVENTS: dict[str, str] = {
@@ -45,7 +45,7 @@ EVENTS: dict[str, str] = {
     REQUEST_SENT: REQUEST_SENT,  # a hosted program sends a request; see `leadersim._addons.hosted.requests`
     **{kind: kind for kind in NOTES},  # what protocols report
 }
-"""Maps each event name in a scenario to its kind in `sim.engine.recorder`."""
+"""Maps each event name in a scenario to its kind in `sim.kernel.recorder`."""
 
 _WITH_RECORD = ("saving", "saved")
 _MAY_LAST = ("leader_elected", "leader_serves")

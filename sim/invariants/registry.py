@@ -63,7 +63,7 @@ CHECKED_ELSEWHERE = {
         "{violations.linearizability: 0}`."
     ),
 }
-"""The properties that `sim.cluster.liveness`, hosted services and the analysis (linearizability) check."""
+"""The properties that `sim.guarantees.liveness`, hosted services and the analysis (linearizability) check."""
 OF_OWN_WRITES = ("exclusive_work", "leader_writes")
 """The properties that are checked only for a service with `writes`."""
 OF_LIVENESS = {

@@ -1,1 +1,1 @@
-"""Watches a run: who leads, who has a quorum, and what the protocol still guarantees."""
+"""Watches a run, and records who leads and who has a quorum. Nothing here decides a verdict."""

@@ -5,9 +5,9 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 
 from protocols.quorum_rules import ClusterView
-from sim.engine.network.contact import Contact
-from sim.engine.world import World
+from sim.network.contact import Contact
 from sim.trace.records import LastContact, RunStarted
+from sim.world import World
 
 
 class LastContacts:

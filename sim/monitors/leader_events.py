@@ -6,7 +6,7 @@ from collections import deque
 from collections.abc import Sequence
 from typing import TYPE_CHECKING, NamedTuple
 
-from sim.engine.recorder import Trace
+from sim.kernel.recorder import Trace
 from sim.trace.records import (
     Campaigned,
     FirstAnswerReceived,
@@ -18,8 +18,8 @@ from sim.trace.records import (
 
 if TYPE_CHECKING:
     from protocols.api import Group
-    from sim.engine.node import Node
-    from sim.engine.terms import Terms
+    from sim.nodes.node import Node
+    from sim.nodes.terms import Terms
 
 
 class _Request(NamedTuple):

@@ -5,8 +5,8 @@
 
 from __future__ import annotations
 
-from sim.engine.node import Node
-from sim.engine.world import World
+from sim.nodes.node import Node
+from sim.world import World
 
 
 def watch_rivals(world: World) -> None:

@@ -34,11 +34,11 @@ from protocols.api.host import make_instance_id
 from protocols.common import tcp
 from protocols.common.callbacks import check_result, check_timer
 from protocols.testing import group_of
-from sim.engine.clock import BILLION, WALL_EPOCH_NS
-from sim.engine.handlers import unknown_note
-from sim.engine.run_limits import check_time
-from sim.monitors.assumptions import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
-from sim.monitors.voters import Voters
+from sim.guarantees.assumptions import PPB_PER_PPM, find_common_assumptions, strictest_assumptions
+from sim.guarantees.voters import Voters
+from sim.kernel.run_limits import check_time
+from sim.nodes.clock import BILLION, WALL_EPOCH_NS
+from sim.nodes.handlers import unknown_note
 from sim.rng.streams import Seed
 from sim.steps.world import CALLS_MAX, EndlessStep, StepWorld
 from sim.trace.records import Operation

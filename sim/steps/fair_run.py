@@ -8,7 +8,7 @@ from math import inf
 from typing import NamedTuple
 
 from protocols.api import NodeId, fields_of_kind
-from sim.monitors.guarantees import counts_in_steps
+from sim.guarantees.guarantees import counts_in_steps
 from sim.steps.execution import Execution, SentMessage, Step, StepImpossible
 from sim.syntax.quantities import write_duration
 from sim.trace.wording import join_words

@@ -10,8 +10,8 @@ from typing import Annotated, Literal, Self
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
 from protocols.api import ChangeMembers, ProtocolSpec
+from sim.guarantees.assumptions import PPB_PER_PPM, strictest_assumptions
 from sim.invariants import PROPERTIES
-from sim.monitors.assumptions import PPB_PER_PPM, strictest_assumptions
 from sim.scenario.components import Protocol, ProtocolBlock
 from sim.steps.execution import Action, Command, Execution, Setup, Step
 from sim.syntax.base import (

@@ -9,9 +9,9 @@ from typing import NamedTuple
 
 from protocols.api import SECOND, NodeId, ProtocolSpec, find_main_timer
 from sim.cluster.end_of_run import longest_timer
-from sim.engine.watchdog import EndlessLoop, watch_for_loops
 from sim.errors import AdapterError
 from sim.interface import call_cache
+from sim.kernel.watchdog import EndlessLoop, watch_for_loops
 from sim.steps.execution import EFFECTS, Execution, Setup
 from sim.steps.fair_run import DEADLINE, FairRun, Undecided
 from sim.steps.file import takes_steps

@@ -13,8 +13,8 @@ from math import inf
 
 from protocols.api import NodeId
 from protocols.quorum_rules import ClusterView
-from sim.monitors.assumptions import find_common_assumptions
-from sim.monitors.guarantees import counts_in_steps
+from sim.guarantees.assumptions import find_common_assumptions
+from sim.guarantees.guarantees import counts_in_steps
 from sim.steps.execution import Execution, Step, StepImpossible
 from sim.steps.fair_run import STEADY, FairRun, OutOfEvents, Undecided
 from sim.steps.observation import find_longest_timer, observe

@@ -12,11 +12,11 @@ from typing import Any, TypeVar
 from protocols.api import Group, Handler, Host, NodeId, Process, ProtocolSpec, ReplicatedLog
 from protocols.common.callbacks import NeverRuns, check_result
 from sim import invariants
-from sim.engine.handlers import check_handlers, check_ignored, check_unchanged, on_class
-from sim.engine.kernel import Livelock
-from sim.engine.terms import Terms, check_term
-from sim.monitors.conditions import Conditions
-from sim.monitors.guarantees import counts_in_steps
+from sim.guarantees.conditions import Conditions
+from sim.guarantees.guarantees import counts_in_steps
+from sim.kernel.kernel import Livelock
+from sim.nodes.handlers import check_handlers, check_ignored, check_unchanged, on_class
+from sim.nodes.terms import Terms, check_term
 
 T = TypeVar("T")
 

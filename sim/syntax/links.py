@@ -9,7 +9,7 @@ from typing import Annotated, Any, NamedTuple, Self
 
 from pydantic import Field, model_validator
 
-from sim.engine.network.spec import Loss
+from sim.network.spec import Loss
 from sim.rng.distributions import Constant, Distribution, Uniform
 from sim.syntax import quantities
 from sim.syntax.base import (

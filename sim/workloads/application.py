@@ -32,8 +32,8 @@ from sim.workloads.resource import (
 from sim.workloads.timer_queue import TimerQueue
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
-    from sim.engine.world import World
+    from sim.nodes.node import Node
+    from sim.world import World
 
 OnReply = Callable[[StoreReply], None]
 REQUEST_IDS_PER_INCARNATION = 1_000_000_000

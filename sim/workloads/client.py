@@ -15,8 +15,8 @@ from typing import TYPE_CHECKING, TypeVar
 
 from protocols.api import MS, Handler, Host, NodeId, Refused, Reply, Request, parameter
 from protocols.common.callbacks import check_generator
-from sim.engine.kernel import LONG_AGO_NS, Event, Steps, refuse_tiny_delay
 from sim.errors import UserError
+from sim.kernel.kernel import LONG_AGO_NS, Event, Steps, refuse_tiny_delay
 from sim.rng.distributions import Constant, Exponential
 from sim.rng.sampling import Sampler
 from sim.trace.records import Operation, OperationOutcome
@@ -26,8 +26,8 @@ from sim.workloads.stale_reads import ReadChecker
 from sim.workloads.timer_queue import TimerQueue
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
     from sim.rng.streams import Stream
+    from sim.world import World
 
 SERIALS = 1_000_000_000  # the size of the range of serials reserved for each incarnation of a client
 USUAL_ATTEMPT_NS = 300 * MS

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 from sim.trace.records import ClientFailed
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
+    from sim.world import World
 
 
 @dataclass(slots=True)

@@ -29,8 +29,8 @@ from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceIma
 from sim.workloads.timer_queue import Ticker
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
-    from sim.engine.world import World
+    from sim.nodes.node import Node
+    from sim.world import World
 
 
 @dataclass(frozen=True, slots=True)

@@ -19,7 +19,7 @@ from sim.workloads.resource import StoreRead, StoreReply, StoreWrite
 from sim.workloads.timer_queue import TimerQueue
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
+    from sim.nodes.node import Node
 
 CONNECT_TIMEOUT_NS = SECOND
 REQUEST_TIMEOUT_NS = 5 * SECOND

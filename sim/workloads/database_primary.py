@@ -37,9 +37,9 @@ from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceIma
 from sim.workloads.stale_reads import ReadChecker
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
-    from sim.engine.world import World
+    from sim.nodes.node import Node
     from sim.rng.streams import Stream
+    from sim.world import World
 
 
 @dataclass(frozen=True, slots=True)

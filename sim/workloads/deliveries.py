@@ -12,7 +12,7 @@ from typing import TYPE_CHECKING, NamedTuple
 from sim.trace.records import DeliveryOverdue
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
+    from sim.world import World
 
 
 class _Wait(NamedTuple):

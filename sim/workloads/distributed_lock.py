@@ -25,8 +25,8 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
-    from sim.engine.world import World
+    from sim.nodes.node import Node
+    from sim.world import World
 
 VISITS_PER_INCARNATION = 1_000_000
 """The size of the range of visit numbers that is reserved for each incarnation of a process."""

@@ -19,7 +19,7 @@ from functools import cached_property
 from typing import TYPE_CHECKING
 
 from protocols.api import MS, NodeId, parameter, record
-from sim.engine.clock import WALL_EPOCH_NS
+from sim.nodes.clock import WALL_EPOCH_NS
 from sim.rng.distributions import Constant
 from sim.workloads.application import Application, Applications
 from sim.workloads.deliveries import Deliveries
@@ -27,8 +27,8 @@ from sim.workloads.registry import BUILT_IN, RESOURCE, ExtraNode, WorkloadSpec
 from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceImage, StoreReply, StoreWrite
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
-    from sim.engine.world import World
+    from sim.nodes.node import Node
+    from sim.world import World
 
 
 @dataclass(frozen=True, slots=True)

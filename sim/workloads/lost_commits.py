@@ -10,7 +10,7 @@ from protocols.api import ReplicatedLog, Request
 from sim.trace.records import LOST_COMMIT, AnomalyDetected, AnomalyTotal, StateLost, Violated
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
+    from sim.world import World
 
 
 class LostCommits:

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections import Counter
 
 from protocols.api import Reply, Request
-from sim.engine.recorder import Trace
+from sim.kernel.recorder import Trace
 from sim.trace.records import CpuOverloaded
 from sim.workloads.resource import Durable
 

@@ -31,8 +31,8 @@ from sim.workloads.resource import Action, AnomalyChecker, Resource, ResourceIma
 from sim.workloads.window_limits import Decision, find_excess, find_needless_refusals
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
-    from sim.engine.world import World
+    from sim.nodes.node import Node
+    from sim.world import World
 
 
 @dataclass(frozen=True, slots=True)

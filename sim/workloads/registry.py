@@ -14,7 +14,7 @@ from protocols.registry import import_object
 
 if TYPE_CHECKING:
     from protocols.api import Host, Process, ProtocolSpec, Storage
-    from sim.engine.world import World
+    from sim.world import World
 
 RESOURCE = "r1"
 """The node name of the external resource that the leader writes to."""

@@ -21,7 +21,7 @@ from sim.workloads.registry import LOST_WRITE_PERIOD, UPDATES_LOST, ExtraNode
 from sim.workloads.resource import AnomalyChecker
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
+    from sim.world import World
 
 MISSED_CHECKS = 3
 """An answer is dropped after this many unanswered checks, as with `fall 3` in Patroni's haproxy.cfg."""

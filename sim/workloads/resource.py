@@ -21,7 +21,7 @@ from sim.trace.records import AnomalyDetected, AnomalyTotal, WritePending, Write
 from sim.workloads.registry import ExtraNode
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
+    from sim.world import World
 
 Action = tuple[Any, ...]
 """The payload of a write or a read. Each workload defines its own format."""

@@ -18,7 +18,7 @@ from typing import TYPE_CHECKING
 from sim.trace.records import AnomalyDetected, ReadsChecked
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
+    from sim.world import World
 
 
 @dataclass(slots=True)

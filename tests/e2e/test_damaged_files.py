@@ -24,7 +24,7 @@ from matplotlib import get_cachedir
 
 from leadersim import run, sweep
 from leadersim._cli import status
-from sim.engine import run_limits
+from sim.kernel import run_limits
 from tests.e2e.damage import damaged
 from tests.support.paths import ROOT
 from tests.support.scenarios import all_scenarios

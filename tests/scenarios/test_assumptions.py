@@ -10,8 +10,8 @@ from analysis.result import Result
 from analysis.summary.summary import Summary
 from leadersim._cases.oracle import first_finding
 from sim.attempt import attempt
-from sim.engine.recorder import LEVELS
-from sim.engine.run_limits import EVENTS_MAX
+from sim.kernel.recorder import LEVELS
+from sim.kernel.run_limits import EVENTS_MAX
 from sim.trace.records import Violated
 from tests.support.answers import finding_of
 from tests.support.scenarios import scenario_file

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from sim.engine.kernel import Kernel
+from sim.kernel.kernel import Kernel
 
 
 def count_queued_events(kernel: Kernel) -> int:

@@ -6,7 +6,7 @@ import signal
 
 import pytest
 
-from sim.engine import watchdog
+from sim.kernel import watchdog
 
 
 @pytest.fixture

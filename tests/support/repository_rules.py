@@ -97,7 +97,7 @@ BANNED = {
 # A progress bar shows real time, and fuzzing ends after so much of it; nothing of a result does.
 ALLOWED = {
     "leadersim/_cli": {"time.monotonic"},
-    "sim/engine/run_limits.py": {"time.process_time"},
+    "sim/kernel/run_limits.py": {"time.process_time"},
     "leadersim/_addons/hosted/fork_server.py": {"time.process_time"},
     # The time zone of a hosted process, and servers that run on its simulated clocks and randomness.
     "leadersim/_addons/hosted/isolation.py": {"time.tzset"},

@@ -16,9 +16,9 @@ from protocols.api import MS, Handler, Host, ProtocolSpec, Role, message, record
 from protocols.api import Refused as Refused
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
-from sim.engine.network.spec import LinkSpec
-from sim.engine.node import Node
-from sim.engine.recorder import Level
+from sim.kernel.recorder import Level
+from sim.network.spec import LinkSpec
+from sim.nodes.node import Node
 from sim.rng.distributions import Constant, Distribution
 
 US = 1_000

@@ -42,7 +42,7 @@ from leadersim._play.server import PlayServer
 from leadersim._run.loading import from_dict
 from leadersim._sweep.planning import PACKED_RUNS_MIN
 from sim.cluster.topology import Topology
-from sim.engine import run_limits
+from sim.kernel import run_limits
 from sim.run import simulate
 from tests.e2e.conftest import CHROMIUM, FLAGS
 from tests.support.scenarios import LONG_LEADER_CRASH

@@ -31,11 +31,11 @@ from typing import Any, Generic, NoReturn, TypeVar, cast
 from protocols import registry
 from protocols.api import ProtocolSpec
 from sim import accuracy
-from sim.engine import run_limits
-from sim.engine.run_limits import OutOfTime
-from sim.engine.watchdog import EndlessLoop, Watchdog
 from sim.errors import BusyLoop, NotSimulated, SimulatorError, UserError, explain_install, is_our_module
 from sim.interface import call_cache
+from sim.kernel import run_limits
+from sim.kernel.run_limits import OutOfTime
+from sim.kernel.watchdog import EndlessLoop, Watchdog
 from sim.run import simulate
 from sim.scenario import Scenario
 

@@ -10,7 +10,7 @@ from collections import deque
 
 from leadersim._addons.hosted.scheduler import program
 from leadersim._addons.hosted.write_checker import Origin, WriteChecker
-from sim.engine.kernel import LONG_AGO_NS
+from sim.kernel.kernel import LONG_AGO_NS
 
 _HTTP_READS = b"GET", b"HEAD", b"OPTIONS"
 _HTTP_REQUEST = re.compile(rb"([A-Z]+) \S+ HTTP/1\.[01]\r\n")

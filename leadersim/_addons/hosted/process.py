@@ -35,7 +35,7 @@ from sim.workloads.application import StoreRequests
 from sim.workloads.registry import RESOURCE
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node, NodeHost
+    from sim.nodes.node import Node, NodeHost
 
 Main = Callable[..., Awaitable[Any] | None]
 POLL_NS = 10 * MS
@@ -270,7 +270,7 @@ class HostedProcess:
 
     @property
     def has_deadline(self) -> bool:
-        """Whether the program has stated when its leadership ends; see `sim.monitors.programs`."""
+        """Whether the program has stated when its leadership ends; see `sim.guarantees.programs`."""
         return self._conditions is not None and self._conditions.until is not None
 
     def _belief(self) -> Belief | None:

@@ -12,15 +12,15 @@ from typing import TYPE_CHECKING
 
 from leadersim._addons.hosted.describe import describe, is_complete, may_answer
 from protocols.common.tcp import Connection
-from sim.engine.garbage_collection import quiet_collector
 from sim.faults.triggers import REQUEST_SENT, RecordedRequest, Request
-from sim.monitors.programs import tolerated_by
+from sim.guarantees.programs import tolerated_by
+from sim.kernel.garbage_collection import quiet_collector
 from sim.run import build, execute, extract_run, topology_of
 from sim.trace.run_data import Run
 
 if TYPE_CHECKING:
     from sim.cluster.cluster import Cluster
-    from sim.engine.node import Node
+    from sim.nodes.node import Node
     from sim.scenario import Scenario
 
 

@@ -24,11 +24,11 @@ from greenlet import getcurrent, greenlet
 from leadersim._addons.hosted.stdlib import patches
 from leadersim._addons.hosted.stdlib.patches import UPTIME_NS, WALL_OFFSET_NS
 from protocols.api import SECOND
-from sim.engine.clock import NodeTimer
 from sim.errors import NotSimulated
+from sim.nodes.clock import NodeTimer
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node, NodeHost
+    from sim.nodes.node import Node, NodeHost
 
 T = TypeVar("T")
 MAX_WAIT_NS = 1 << 60

@@ -24,7 +24,7 @@ from sim.workloads.resource import (
 )
 
 if TYPE_CHECKING:
-    from sim.engine.world import World
+    from sim.world import World
 
 NEVER_LED = 0
 """The term of a process that has not been leader."""

@@ -70,7 +70,7 @@ from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
 from protocols.lease.base import PPM
 from protocols.testing import group_of
 from sim.faults.process import has_disk
-from sim.monitors.assumptions import find_common_assumptions, strictest_assumptions
+from sim.guarantees.assumptions import find_common_assumptions, strictest_assumptions
 from sim.rng.streams import Seed, Stream
 from sim.scenario.model import VERSION
 from sim.steps.observation import find_longest_timer

@@ -19,10 +19,10 @@ from leadersim._run.loading import from_dict
 from protocols.api import ChangeMembers, Process, TransferLeadership
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
-from sim.engine.garbage_collection import quiet_collector
-from sim.engine.watchdog import EndlessLoop, watch_for_loops
 from sim.errors import AdapterError, CannotBeFenced
 from sim.faults.triggers import EVENTS, REQUEST_SENT
+from sim.kernel.garbage_collection import quiet_collector
+from sim.kernel.watchdog import EndlessLoop, watch_for_loops
 from sim.run import build
 from sim.trace.records import BecameLeader
 

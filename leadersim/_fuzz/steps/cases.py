@@ -14,8 +14,8 @@ from leadersim._fuzz.steps.scheduler import StepScheduler
 from leadersim._steps.verdict import judged
 from protocols import registry
 from protocols.testing import group_of
-from sim.engine.garbage_collection import quiet_collector
-from sim.monitors.assumptions import PPB_PER_PPM, strictest_assumptions
+from sim.guarantees.assumptions import PPB_PER_PPM, strictest_assumptions
+from sim.kernel.garbage_collection import quiet_collector
 from sim.rng.streams import Seed
 from sim.steps.execution import Execution, Setup
 from sim.steps.file import write_step_file

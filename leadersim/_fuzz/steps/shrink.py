@@ -22,8 +22,8 @@ from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._fuzz.steps.scheduler import try_step
 from leadersim._steps.verdict import judged
 from protocols.api import ChangeMembers, NodeId
-from sim.engine.garbage_collection import quiet_collector
-from sim.engine.run_limits import events
+from sim.kernel.garbage_collection import quiet_collector
+from sim.kernel.run_limits import events
 from sim.rng.streams import Seed
 from sim.steps.execution import STEP_NS, Execution, Setup, Step
 from sim.steps.observation import observe

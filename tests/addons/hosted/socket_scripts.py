@@ -7,7 +7,7 @@ import time
 from leadersim import node, service
 from leadersim._addons.hosted.stdlib.patches import WALL_OFFSET_NS
 from protocols.api import SECOND
-from sim.engine.clock import WALL_EPOCH_NS
+from sim.nodes.clock import WALL_EPOCH_NS
 from validation.sockets.program import CONNECT_AT_S, Program
 
 

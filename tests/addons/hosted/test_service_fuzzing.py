@@ -18,9 +18,9 @@ from leadersim._explain.ablation import diagnose
 from leadersim._explain.failure import FailureSignature
 from leadersim._fuzz.fuzzer import fuzz_target
 from protocols.api import SECOND
-from sim.engine.run_limits import RunLimits, work_s
 from sim.errors import UserError
 from sim.faults.triggers import RecordedRequest
+from sim.kernel.run_limits import RunLimits, work_s
 from sim.run import simulate
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.records import BecameLeader, Message, Started

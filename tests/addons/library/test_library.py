@@ -26,7 +26,7 @@ from leadersim._sweep.user_code import UserCode
 from leadersim.errors import AdapterCrashed, AdapterError, BusyLoop, ScenarioError, UserError
 from leadersim.examples import raft
 from leadersim.protocol import MS, ProtocolSpec, parameter, register
-from sim.engine import run_limits
+from sim.kernel import run_limits
 from sim.steps.observation import observe
 from sim.trace.records import BecameLeader
 from tests.addons.library import specs

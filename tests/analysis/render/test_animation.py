@@ -12,7 +12,7 @@ import leadersim
 from analysis.render.lanes.animation import animation, window
 from analysis.render.lanes.data import build_drawing
 from protocols.api import MS
-from sim.engine.recorder import Level
+from sim.kernel.recorder import Level
 from sim.trace.records import Noted
 
 S = 1_000_000  # in µs

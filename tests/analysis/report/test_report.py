@@ -19,7 +19,7 @@ from analysis.result import Result
 from leadersim import read, run
 from leadersim._cli import status
 from protocols.api import MS, SECOND
-from sim.engine.recorder import Level
+from sim.kernel.recorder import Level
 from sim.trace.records import Message, Violated, get_start
 
 pytestmark = pytest.mark.slow

@@ -11,8 +11,8 @@ from analysis.summary.events import events
 from leadersim._explain.circumstances import fault_steps, unlisted_steps
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols.api import SECOND
-from sim.engine.kernel import Steps
 from sim.faults import FAULTS
+from sim.kernel.kernel import Steps
 
 
 class RollingRestart(Fault):

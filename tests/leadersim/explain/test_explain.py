@@ -263,7 +263,7 @@ def test_a_run_that_cannot_end_fails_and_is_explained(
     output: str,
 ) -> None:
     """An exception or a busy loop gives exit code 1, names `explain`, and has a page."""
-    monkeypatch.setattr("sim.engine.kernel.INSTANT_MAX", 1000)
+    monkeypatch.setattr("sim.kernel.kernel.INSTANT_MAX", 1000)
     monkeypatch.setitem(registry._registered, "slip", make_spec("slip", process=process))
     Path(incident).write_text(
         INCIDENT.replace("kubernetes", "slip")

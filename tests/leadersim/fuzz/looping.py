@@ -9,7 +9,7 @@ from typing import Any
 from leadersim import leading, servers, service
 from protocols.raft import make_spec
 from protocols.raft.server import Raft
-from sim.engine.watchdog import Watchdog
+from sim.kernel.watchdog import Watchdog
 
 
 class _InConstructor(Raft):

@@ -14,8 +14,8 @@ from leadersim._cases.oracle import CaseFinding, Confirmation
 from leadersim._cli import status
 from leadersim._fuzz import fuzzer, search
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
-from sim.engine.run_limits import OutOfTime, time_limit
 from sim.errors import BusyLoop, NotSimulated
+from sim.kernel.run_limits import OutOfTime, time_limit
 from tests.leadersim.fuzz import looping
 from tests.support.loops import impatient  # noqa: F401
 

@@ -16,7 +16,7 @@ from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim.examples import raft
 from leadersim.faults import Fault
 from protocols import registry
-from sim.engine.run_limits import events
+from sim.kernel.run_limits import events
 
 pytestmark = pytest.mark.slow
 

@@ -24,7 +24,7 @@ from leadersim._sweep.pools import LocalPool, Pool, pool_for
 from leadersim._sweep.user_code import UserCode
 from leadersim.errors import UserError
 from protocols import registry
-from sim.engine import run_limits
+from sim.kernel import run_limits
 
 FILES = {
     "own_package/__init__.py": "",

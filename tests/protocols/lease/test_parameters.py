@@ -10,7 +10,7 @@ from protocols import registry
 from protocols.api import MS, SECOND, Assumptions, Environment, Invalid
 from protocols.lease.base import check_renew_fraction, reply_rules, shorten_for_drift
 from protocols.lease.lease import SPEC
-from sim.monitors.assumptions import strictest_assumptions
+from sim.guarantees.assumptions import strictest_assumptions
 
 PROTOCOLS = (
     "lock-server",

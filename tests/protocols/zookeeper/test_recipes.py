@@ -23,7 +23,7 @@ from protocols.zookeeper.recipes import (
 )
 from protocols.zookeeper.spec import SPEC
 from protocols.zookeeper.tree import ANY_VERSION
-from sim.monitors.assumptions import strictest_assumptions
+from sim.guarantees.assumptions import strictest_assumptions
 from tests.support.zookeeper import Desk
 
 SEQUENTIAL_RECIPES = [Sequential, Herd, Curator, Kazoo]

@@ -7,7 +7,7 @@ from typing import Any
 from leadersim._run.loading import from_dict
 from protocols.api import MS
 from sim.cluster.topology import Topology
-from sim.engine.network.spec import LinkSpec, Loss
+from sim.network.spec import LinkSpec, Loss
 from sim.rng.distributions import Constant, Uniform
 from tests.support.faults import scenario
 

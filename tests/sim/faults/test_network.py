@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from sim.cluster.cluster import Cluster
-from sim.engine.network.spec import Loss
 from sim.faults.network import Pair
+from sim.network.spec import Loss
 from sim.trace.records import FaultEnded, LinksCut, LinksHealed
 from tests.support.faults import at, of, times_ms, world
 

@@ -7,8 +7,8 @@ from typing import Any
 import pytest
 
 from protocols.raft.server import Raft
-from sim.engine.node import Node
 from sim.errors import UserError
+from sim.nodes.node import Node
 from sim.trace.records import (
     BecameLeader,
     Campaigned,

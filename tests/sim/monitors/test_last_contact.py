@@ -17,7 +17,7 @@ from protocols.products.etcd.messages import KeepAliveBroken, UnaryReply
 from protocols.products.hashicorp.consul_rpc import Failed
 from protocols.quorum_rules import QuorumRules
 from sim.cluster.cluster import Cluster
-from sim.engine.network.contact import Contact
+from sim.network.contact import Contact
 from sim.trace.records import ClientFailed, LastContact
 from tests.support.faults import at, of, scenario
 from tests.support.handmade_protocol import idle_cluster

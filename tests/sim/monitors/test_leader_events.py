@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from protocols.api import MS, Entry
-from sim.engine.terms import Terms
 from sim.monitors.leader_events import LeaderEvents
+from sim.nodes.terms import Terms
 from sim.trace.records import Campaigned, FirstAnswerReceived, LeaderKnown, ReadyToServe, WriteStalled
 from tests.support.invariant_replay import ListLog
 from tests.support.world import S, World

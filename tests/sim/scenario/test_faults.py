@@ -8,10 +8,10 @@ from typing import Any
 import pytest
 
 from protocols.api import MS, NOTES, Group
-from sim.engine.network.spec import Loss
 from sim.faults import FAULTS, Fault
 from sim.faults.base import TimeRange
 from sim.faults.triggers import EVENTS, TermCondition
+from sim.network.spec import Loss
 from sim.rng.distributions import Constant, Exponential, Uniform
 from sim.syntax.selectors import EACH, WORDS, Selector
 from tests.sim.scenario.small_faults import faults

@@ -9,8 +9,8 @@ import pytest
 
 from leadersim._run.loading import from_dict, load, loads
 from protocols.api import MS
-from sim.engine.network.spec import LinkSpec, Loss
 from sim.errors import ScenarioError
+from sim.network.spec import LinkSpec, Loss
 from sim.rng.distributions import Constant, Exponential, Lognormal, Normal, Pareto, Uniform
 from sim.scenario import Scenario
 from sim.trace.expectation import Expectation

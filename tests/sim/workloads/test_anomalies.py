@@ -10,8 +10,8 @@ import pytest
 
 from leadersim import run
 from protocols.api import MS
-from sim.engine.clock import WALL_EPOCH_NS
 from sim.monitors.last_contact import LastContacts
+from sim.nodes.clock import WALL_EPOCH_NS
 from tests.support.scenarios import scenario_file
 from tests.support.workload_bench import Bench
 

@@ -12,7 +12,7 @@ from protocols.api import MS
 from protocols.testing import RecordingHost, TimerSet
 from sim.cluster.cluster import Cluster
 from sim.cluster.topology import Topology
-from sim.engine.node import Node
+from sim.nodes.node import Node
 from sim.rng.distributions import Uniform
 from sim.run import build
 from sim.trace.records import BecameLeader

@@ -10,8 +10,8 @@ import pytest
 from leadersim import Result, run
 from protocols.api import MS, Refused, Reply, Request, parameter
 from sim.cluster.cluster import Cluster
-from sim.engine.kernel import Steps
 from sim.errors import UserError
+from sim.kernel.kernel import Steps
 from sim.trace.records import Operation
 from sim.workloads.client import SERIALS, Client, workload
 from sim.workloads.database_primary import Parameters, check

@@ -8,7 +8,7 @@ import pytest
 
 import leadersim
 from protocols.api import MS
-from sim.engine.node import Node
+from sim.nodes.node import Node
 from sim.trace.records import ClientFailed
 from sim.workloads.client_failures import ClientFailures
 from tests.support.faults import at, of, scenario

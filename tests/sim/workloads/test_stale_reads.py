@@ -8,7 +8,7 @@ import pytest
 
 import leadersim
 from protocols.api import MS, Reply
-from sim.engine.kernel import Steps
+from sim.kernel.kernel import Steps
 from sim.workloads.client import Client, RetryingClient, workload
 from sim.workloads.stale_reads import Register
 

@@ -14,8 +14,8 @@ from leadersim._fuzz.service_results import Coverage, Event, Failure
 from protocols.api import SECOND
 from sim.faults import fault_name
 from sim.faults.triggers import RecordedRequest
+from sim.guarantees.programs import OF_TERMS
 from sim.interface import is_command_line
-from sim.monitors.programs import OF_TERMS
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.records import BecameLeader, FaultStarted, Message, Started
 from sim.trace.wording import join_words

@@ -43,10 +43,10 @@ from leadersim._sweep.pools import Pool
 from protocols import registry
 from protocols.api import MS, SECOND
 from sim.attempt import not_deterministic
-from sim.engine.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.errors import UserError
 from sim.faults.triggers import RecordedRequest, begins_like
-from sim.monitors.programs import OF_TERMS
+from sim.guarantees.programs import OF_TERMS
+from sim.kernel.run_limits import OutOfTime, cpu_s, events, time_limit
 from sim.run import simulate
 from sim.syntax.quantities import duration, write_duration
 from sim.trace.expectation import VIOLATION_PREFIX

@@ -33,10 +33,10 @@ from leadersim._addons.hosted.stdlib import patches
 from leadersim._addons.hosted.stdlib.patches import ImportContext, ServiceOutput, own, patch, running
 from leadersim._addons.hosted.stdlib.system_files import ABSENT, UNKNOWN, describe_machine, is_below
 from protocols.api import SECOND, record
-from sim.engine.disk import DiskFull
+from sim.nodes.disk import DiskFull
 
 if TYPE_CHECKING:
-    from sim.engine.node import Node
+    from sim.nodes.node import Node
 
 _OF_THE_HOST = (*UNKNOWN, *ABSENT)
 """Paths that would reveal the real machine. Only what the overlay has exists there."""

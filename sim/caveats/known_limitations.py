@@ -1,0 +1,364 @@
+"""Find the known limitations of the model that a finished run has met, and the notes on its faults.
+
+Both need the scenario as well as the records, so they are decided here, and kept in `RunEnded`. Every command
+then reports them like any other finding of a run, even from a saved trace.
+"""
+
+from __future__ import annotations
+
+from bisect import bisect_right
+from collections.abc import Collection, Container, Sequence
+from dataclasses import dataclass, replace
+from functools import lru_cache
+from itertools import chain
+from math import inf
+from typing import Any
+
+from protocols.api import MS, TransferLeadership
+from sim import accuracy
+from sim.accuracy import Election, LimitationCondition, Target, Trait
+from sim.caveats.fault_notes import find_notes, find_unseen_ends
+from sim.caveats.idle_faults import find_idle_faults
+from sim.cluster.cluster import Cluster
+from sim.cluster.topology import Topology
+from sim.faults.base import Fault
+from sim.faults.disk_and_clock import DiskFault
+from sim.faults.network import LinkFault, ResetConnections
+from sim.network.spec import LinkSpec
+from sim.rng.sampling import quantiles
+from sim.syntax.quantities import duration
+from sim.syntax.selectors import list_candidates
+from sim.trace.records import (
+    BecameLeader,
+    Crashed,
+    DiskBlocked,
+    DiskWritten,
+    ElectionAssessed,
+    FaultEnded,
+    FaultStarted,
+    LinksHealed,
+    LostLeadership,
+    MetLimitation,
+    NodeAssessed,
+    Paused,
+    Record,
+    Resumed,
+    RunEnded,
+    Started,
+    WriteReachedStore,
+    get_start,
+)
+
+HEAVY_LOSS = 0.05
+"""From this loss on, a stream of ten heartbeats a second stalls for over a second every quarter of an hour.
+
+That takes three losses of one segment in a row. Real TCP often recovers sooner, and real congestion control
+later, so that the model is no longer to be trusted. Less loss counts only if it cost a leader its role.
+"""
+LONG_LATENCY_NS = 25 * MS
+"""The one-way latency from which round trips, and not disks, decide how long a write takes."""
+
+
+@dataclass(slots=True)
+class _Disturbance:
+    """A time in which a node was down, paused or partitioned, a fault, or a setting that acts like one.
+
+    `kinds` has values of `accuracy.Kind`, and "loss" for any packet loss.
+    """
+
+    kinds: frozenset[str]
+    targets: frozenset[Target]
+    from_ns: int = 0
+    to_ns: float = inf
+    fault: Fault | None = None
+    idle_until_ns: float = 0  # when the servers whose disks it slows down next wrote
+
+
+def complete_records(cluster: Cluster) -> list[Record]:
+    """Return the records of a run, with the `deviations`, `notes` and `idle_faults` in its `RunEnded`."""
+    records = cluster.trace.events
+    if not records or type(records[-1]) is not RunEnded:  # an exception has ended it
+        return records
+    idle_faults = tuple(find_idle_faults(cluster, cluster.scenario.faults))
+    return [*records[:-1], replace(_qualify_end(cluster, records), idle_faults=idle_faults)]
+
+
+def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
+    """Return the last record with the `deviations` and `notes`."""
+    topology = cluster.topology
+    run = _History(topology, records, cluster.refused_clients)
+    scenario = topology.scenario
+    end = records[-1]
+    assert type(end) is RunEnded
+    met: dict[str, MetLimitation] = {}
+    for limitation in accuracy.list_limitations(topology.protocol.deviations_of):
+        if limitation.when is not None and run.meets(limitation.when):
+            hides = None if limitation.name in scenario.accept else limitation.hides
+            remedy = None if limitation.remedy is None else tuple(limitation.remedy.items())
+            met.setdefault(limitation.name, MetLimitation(limitation.name, limitation.warning, hides, remedy))
+    judged = records if topology.group.resources else ()  # only a store judges writes
+    has_stale_writes = any(type(record) is WriteReachedStore and record.is_stale for record in judged)
+    start = get_start(records)
+    notes: list[str] = []
+    if end.reason in ("duration", "no leader"):  # otherwise the user has chosen the end
+        notes += find_unseen_ends(scenario, records)
+    for disturbance in run.disturbances:
+        if disturbance.fault is not None:
+            notes += find_notes(
+                scenario, start, disturbance.fault, disturbance.targets, has_stale_writes, met.keys()
+            )
+    return replace(
+        end, deviations=tuple(met.values()), accepted=scenario.accept, notes=tuple(dict.fromkeys(notes))
+    )
+
+
+class _History:
+    """What the conditions of limitations ask about one run."""
+
+    def __init__(self, topology: Topology, records: Sequence[Record], refused_clients: set[str]) -> None:
+        self._writes = [record for record in records if type(record) is DiskWritten]
+        self.disturbances = list(_background(topology))
+        self._topology = topology
+        self._end_ns = records[-1].at_ns
+        self._traits = set(_traits(topology))
+        self._leaders: set[str] = set()
+        self._stalled: set[str] = set()  # the nodes that wait for a stalled disk
+        self._elections_ns: list[int] = []
+        self._faults_ns: list[int] = []
+        self._open: dict[object, list[_Disturbance]] = {}
+        for record in records:
+            self._apply(record)
+            self._follow_process(record)
+            self._note_trait(record)
+        del self._elections_ns[:1]  # the first election replaces no leader
+        if not self._leaders:
+            self._traits.add("no leader")
+        if self._stalled:
+            self._traits.add("stalled at the end")
+        if refused_clients:
+            self._traits.add("refused at the end")
+
+    def _apply(self, record: Record) -> None:
+        match record:
+            case NodeAssessed(is_partitioned=True) if not self._open.get(record.node):
+                partition = _Disturbance(frozenset({"partition"}), self._targets([record.node]), record.at_ns)
+                self._begin(record.node, partition)
+            case LinksHealed():  # a node also ceases to count as partitioned when its process exits
+                for node in dict.fromkeys(chain(*record.links)):
+                    self._end(node, record.at_ns)
+            case BecameLeader():
+                self._leaders.add(record.node)
+                self._elections_ns.append(record.at_ns)
+            case LostLeadership() if record.reason != "crashed":  # otherwise it is the leader that crashes
+                self._leaders.discard(record.node)
+                self._traits.add("stepped down")
+            case FaultStarted(missed=False) if record.category not in ("heal", "restart"):
+                self._strike(record)
+            case FaultEnded():
+                self._end((record.fault, record.targets), record.at_ns)
+
+    def _follow_process(self, record: Record) -> None:
+        match record:
+            case Paused():
+                self._interrupt((Resumed, record.node), "freeze" if record.frozen else "pause", record.at_ns)
+            case FaultStarted(category="crash", graceful=True):
+                for node in sorted(record.targets):
+                    self._interrupt((Started, node), "stop", record.at_ns)
+            case Crashed():
+                self._end((Resumed, record.node), record.at_ns)
+                if not record.by_itself:
+                    kind = "crash" if record.host_up else "power_off"
+                    self._interrupt((Started, record.node), kind, record.at_ns)
+                self._leaders.discard(record.node)
+            case Started() | Resumed():
+                self._end((type(record), record.node), record.at_ns)
+
+    def _interrupt(self, until: tuple[type, str], kind: str, at_ns: int) -> None:
+        """Begin a disturbance that lasts until a kind of record of a node, unless one has begun already."""
+        _, node = until
+        if not self._open.get(until):
+            self._faults_ns.append(at_ns)
+            self._begin(until, _Disturbance(frozenset({kind}), self._targets([node]), at_ns))
+
+    def _note_trait(self, record: Record) -> None:
+        if type(record) is DiskBlocked and record.blocked:
+            self._stalled.add(record.node)
+        elif isinstance(record, DiskBlocked | Crashed):
+            self._stalled.discard(record.node)
+        match record:
+            case ElectionAssessed(blocked="no quorum" | "no server") if self._elections_ns:
+                self._traits.add("no quorum")
+            case Crashed(by_itself=True, host_up=False) if (
+                len(self._topology.scenario.machines.get(record.node, ())) > 1
+            ):
+                self._traits.add("shared machine reset")
+
+    def _strike(self, record: FaultStarted) -> None:
+        self._faults_ns.append(record.at_ns)
+        faults = self._topology.scenario.faults
+        group = self._topology.group
+        if record.fault not in range(len(faults)):  # `liveness:` heals without an entry
+            return
+        fault = faults[record.fault]
+        kinds = _find_declared_kinds(fault)
+        targets = self._targets(record.targets)
+        idle_until_ns = 0.0
+        if isinstance(fault, DiskFault) and fault.disk.delays_writes:
+            kinds.add("slow disk")
+            idle_until_ns = self._find_first_write_ns(record)
+            if fault.disk.next_fsync is not None and idle_until_ns < inf:  # it waits for that write
+                idle_until_ns = 0
+        if isinstance(fault, LinkFault):
+            kinds.update(_kinds_of(LinkSpec(**fault.properties.changes())))
+            sources, sinks = (list_candidates(end, group) for end in fault.selectors)
+            targets = _ends(group.servers, sources, sinks)
+        to_ns = record.at_ns if record.at_once else inf
+        self._begin(
+            (record.fault, record.targets),
+            _Disturbance(frozenset(kinds), targets, record.at_ns, to_ns, fault, idle_until_ns),
+        )
+
+    def _find_first_write_ns(self, record: FaultStarted) -> float:
+        """Return when the first of the servers that a disk fault has hit wrote, or infinity."""
+        servers = set(record.targets).intersection(self._topology.group.servers)
+        later = (
+            write.at_ns for write in self._writes if write.node in servers and write.at_ns >= record.at_ns
+        )
+        return next(later, inf)
+
+    def _begin(self, key: object, disturbance: _Disturbance) -> None:
+        self.disturbances.append(disturbance)
+        self._open.setdefault(key, []).append(disturbance)
+
+    def _end(self, key: object, at_ns: int) -> None:
+        if self._open.get(key):
+            self._open[key].pop(0).to_ns = at_ns
+
+    def _targets(self, nodes: Sequence[str]) -> frozenset[Target]:
+        group = self._topology.group
+        members: dict[Target, Collection[str]] = {
+            "leader": self._leaders,
+            "contender": group.contenders,
+            "server": group.servers,
+            "store": group.resources,
+        }
+        return frozenset(target for target, named in members.items() if not set(nodes).isdisjoint(named))
+
+    # Conditions ---------------------------------------------------------------------------------
+
+    def meets(self, when: LimitationCondition) -> bool:
+        """Return whether all parts of a condition hold."""
+        if not self._traits.issuperset(when.run):
+            return False
+        if when.fault and not any(self._matches(disturbance, when) for disturbance in self.disturbances):
+            return False
+        if any(self._setting(name) not in values for name, values in when.settings.items()):
+            return False
+        if any(name in self._topology.scenario.written["protocol"] for name in when.unstated):
+            return False
+        for name, width in when.narrower_than.items():
+            low_ns, high_ns = self._setting(name)
+            if high_ns - low_ns >= duration(width):
+                return False
+        return True
+
+    def _setting(self, name: str) -> Any:
+        if name == "preset":
+            return self._topology.scenario.protocol.preset
+        return getattr(self._topology.parameters, name, 0)  # a variant may have other parameters
+
+    def _matches(self, disturbance: _Disturbance, when: LimitationCondition) -> bool:
+        kinds = disturbance.kinds
+        if "loss" in kinds and self._has_deposed(disturbance):
+            kinds |= {"heavy loss"}
+        if "slow disk" in kinds and disturbance.idle_until_ns >= disturbance.to_ns:
+            kinds |= {"idle slow disk"}
+        if kinds.isdisjoint(when.fault) or (when.of and when.of not in disturbance.targets):
+            return False
+        length_ns = min(disturbance.to_ns, self._end_ns) - disturbance.from_ns
+        if when.longer_than and length_ns <= self._setting(when.longer_than):
+            return False
+        return not when.election or self._election(disturbance) in when.election
+
+    def _has_deposed(self, disturbance: _Disturbance) -> bool:
+        """Return whether a leader was replaced during a disturbance, before any further fault struck."""
+        return _next(self._elections_ns, disturbance.from_ns) < min(
+            disturbance.to_ns, _next(self._faults_ns, disturbance.from_ns)
+        )
+
+    def _election(self, disturbance: _Disturbance) -> Election | None:
+        """Return when the next leader was elected. One that follows a later fault does not count."""
+        elected_ns = _next(self._elections_ns, disturbance.from_ns)
+        if elected_ns < disturbance.to_ns:
+            return "during"
+        if elected_ns < _next(self._faults_ns, disturbance.to_ns):
+            return "after"
+        return None
+
+
+def _find_declared_kinds(fault: Fault) -> set[str]:
+    """Return the effects that a fault declares. Crashes, pauses and partitions have records instead."""
+    effects: dict[accuracy.Kind, bool] = {
+        "wipe": fault.category == "crash" and fault.loses_state,
+        "transfer": fault.command is TransferLeadership,
+        "reset_connections": isinstance(fault, ResetConnections),  # no other fault can declare this
+        "disk": fault.category == "disk",
+    }
+    return {kind for kind, has_effect in effects.items() if has_effect}
+
+
+def _next(times_ns: Sequence[int], after_ns: float) -> float:
+    """Return the first of some sorted times that is later than `after_ns`, or infinity."""
+    index = bisect_right(times_ns, after_ns)
+    return times_ns[index] if index < len(times_ns) else inf
+
+
+# What follows from the scenario, and is the same in all its runs ------------------------------------
+
+
+@lru_cache(maxsize=1)
+def _traits(topology: Topology) -> tuple[Trait, ...]:
+    group = topology.group
+    protocol = topology.protocol
+    has_clients = bool(group.clients) and not group.resources
+    traits: dict[Trait, bool] = {
+        "clients": has_clients,
+        "no clients": not has_clients,
+        "reads": has_clients and bool(getattr(topology.workload_parameters, "reads", 0)),
+        "hosted": protocol.is_hosted,
+    }
+    return tuple(trait for trait, holds in traits.items() if holds)
+
+
+@lru_cache(maxsize=1)
+def _background(topology: Topology) -> tuple[_Disturbance, ...]:
+    """Return the settings of the network and the machines that act like a fault for the whole run."""
+    scenario = topology.scenario
+    group = topology.group
+    pairs = topology.list_representative_links()
+    servers = frozenset(group.servers)
+    links = dict.fromkeys((_kinds_of(topology.link(a, b)), _ends(servers, [a], [b])) for a, b in pairs)
+    found = [_Disturbance(kinds, targets) for kinds, targets in links if kinds]
+    machines = frozenset[Target]({"contender", "server"})
+    if scenario.disk.stalls is not None:
+        found.append(_Disturbance(frozenset({"slow disk"}), machines))
+    return tuple(found)
+
+
+@lru_cache(maxsize=256)
+def _kinds_of(link: LinkSpec) -> frozenset[str]:
+    kinds = set()
+    if 0 < link.loss.fraction < 1:  # the loss of all packets is a partition
+        kinds.add("loss")
+        if link.loss.fraction >= HEAVY_LOSS:
+            kinds.add("heavy loss")
+    if quantiles(link.latency, [0.5])[0] >= LONG_LATENCY_NS:
+        kinds.add("long latency")
+    return frozenset(kinds)
+
+
+def _ends(servers: Container[str], sources: Sequence[str], sinks: Sequence[str]) -> frozenset[Target]:
+    """Return "server" if some of the links from `sources` to `sinks` are between two servers."""
+    if any(a != b and a in servers and b in servers for a in sources for b in sinks):
+        return frozenset({"server"})
+    return frozenset()

@@ -1,1 +1,0 @@
-"""The discrete-event engine: virtual time, clocks, disks, nodes, the network, and the trace recorder."""
