@@ -11,8 +11,7 @@ demo: .venv/.installed-user ## compare Raft, a lease and ZooKeeper in six scenar
 	@mkdir -p out
 	$(BIN)/leadersim compare comparison --seeds 15 --protocol raft,lease,zookeeper \
 	  -o out/comparison.svg -o out/comparison.html
-	@echo "Open out/comparison.html to see the plots and to watch a run of each row."
-	@echo "To inject faults yourself, in the browser: $(BIN)/leadersim play"
+	@echo "next: Open out/comparison.html to see the plot, and to watch a run of any row."
 
 RUN_TESTS := $(PYTEST) --numprocesses $(WORKERS) --dist worksteal
 

@@ -8,7 +8,8 @@ from __future__ import annotations
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
-from analysis.checks import OUTCOMES, CheckResult, fails_because_of, fails_by_default, verdict_of
+from analysis.checks import OUTCOMES, CheckResult, verdict_of
+from analysis.excuses import find_excused_violations
 from analysis.formatting import format_instant, format_seconds, format_value
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
@@ -18,13 +19,14 @@ from analysis.measures.metrics import METRICS, Metrics, anomaly_metric, format_m
 from analysis.measures.outage_reasons import OutageReason
 from analysis.measures.outages import find_ongoing_outage_ns
 from analysis.render import Severity
-from analysis.render.finding import CODE_OF_ANOMALY, EXCUSED, MODEL_LIMIT, Finding, violation_code
+from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from protocols.api import SECOND
 from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (
     LOST_COMMIT,
     AnomalyDetected,
     ErrorLogged,
+    LinksCut,
     MetLimitation,
     ProcessRaised,
     ProcessWaiting,
@@ -61,7 +63,7 @@ _HOW_TO_MEASURE = {
 
 def findings_of(metrics: Metrics, checks: Sequence[CheckResult]) -> list[Finding]:
     """Return the findings of a run, apart from those that `explain_check` adds."""
-    findings = [*_find_all(metrics), *_find_excused_violations(metrics.facts, checks)]
+    findings = [*_find_all(metrics), *find_excused_violations(metrics.facts, checks)]
     has_trouble = verdict_of(checks) != "pass" or any(each.severity is Severity.ERROR for each in findings)
     if has_trouble:  # healthy programs log errors too
         findings += [*_find_logged_errors(metrics.facts), *_find_lost_state(metrics.facts)]
@@ -306,16 +308,6 @@ def _find_avoided_late_writes(metrics: Metrics) -> Iterator[Finding]:
         yield Finding("work-cancelled")
 
 
-def _find_excused_violations(facts: Facts, checks: Sequence[CheckResult]) -> Iterator[Finding]:
-    """Yield a note for each excuse, unless the run fails anyway for the violations that it excuses."""
-    first_by_property: dict[str, Violated] = {}
-    for violation in facts.of(Violated):
-        if not fails_by_default(violation) and not fails_because_of(checks, violation.property):
-            first_by_property.setdefault(violation.property, violation)
-    for excuse, alike in group_by(first_by_property.values(), attrgetter("broken_assumption")).items():
-        yield Finding(EXCUSED, {"properties": [each.property for each in alike], "excuse": excuse})
-
-
 def bound_fields(protocol: str, row: Row) -> dict[str, str]:
     """Return the fields of a finding on a row of the table `assumptions`."""
 
@@ -454,12 +446,17 @@ def _find_caveats(facts: Facts) -> Iterator[Finding]:
 def _measure_partitioned_service_ns(facts: Facts) -> int:
     """Return for how long the only effective leaders were those that a network fault had impaired."""
     timeline = facts.timeline
+    on_cut_links: set[str] = set()
+    for cut in facts.of(LinksCut):
+        on_cut_links.update(*cut.links)
 
     def is_partitioned(node: str, at_ns: int) -> bool:
         impairment = timeline.impairments.latest(node, at_ns)
         if impairment is None or impairment.fault is None or not impairment.lasts_until(at_ns + 1):
             return False
-        return impairment.fault.category in ("partition", "degrade")
+        # If only its servers are partitioned from each other, any client can still reach the leader.
+        is_hit = node in impairment.fault.targets or node in on_cut_links
+        return is_hit and impairment.fault.category in ("partition", "degrade")
 
     served_ns = 0
     for moment, duration_ns in timeline.between(facts.availability.from_ns, timeline.to_ns):

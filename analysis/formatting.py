@@ -144,16 +144,21 @@ def format_share(fraction: float) -> str:
 def format_time_share(fraction: float, like: float | None = None) -> str:
     """Format a share of the time with just enough digits to tell how far it is from 100% and from 0%.
 
-    With `like`, it gets as many decimals as that share does.
+    With `like`, it gets as many decimals as that share does. It is never rounded up to 100%.
 
     >>> [format_time_share(fraction) for fraction in (0.7936, 0.9712, 0.99983, 1.0, 0.0035)]
     ['79%', '97.1%', '99.983%', '100%', '0.35%']
+    >>> format_time_share(0.99983, like=0.9712)
+    '>99.9%'
     """
     share = fraction if like is None else like
     distance_percent = round(100 * min(share, 1 - share), 8)
     decimals = 0
     while 0 < distance_percent * 10**decimals < 5:
         decimals += 1
+    percent = round(100 * fraction, decimals)
+    if percent == 100 and round(100 * fraction, 8) < 100:
+        return f">{100 - 10**-decimals:.{decimals}f}%"
     return f"{fraction:.{decimals}%}"
 
 

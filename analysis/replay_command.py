@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass
 
-from sim.shell import find_modules, path_argument, quoted, split_words
+from sim.shell import BLANK, find_modules, path_argument, quoted, split_words
 
 
 @dataclass(frozen=True, slots=True)
@@ -43,6 +43,11 @@ class ReplayCommand:
         if self.trust:
             arguments.append("--trust")
         return quoted([*arguments, *options])
+
+    @property
+    def changes(self) -> Sequence[str]:
+        """The overrides that change a scenario file. Without a file, they state the scenario instead."""
+        return () if self.source == BLANK else self.overrides
 
     @property
     def modules(self) -> frozenset[str]:

@@ -14,6 +14,8 @@ from collections.abc import Iterable
 
 from sim.escaping import escape
 
+BLANK = "blank"
+"""The name of the built-in file without settings, from which `--set` can build any scenario."""
 _LOOKS_LIKE_NO_FILE = re.compile(r"[-~]|[^/]*:")
 """The start of an option, of a home directory, or of `module:Attribute`."""
 _BETWEEN_WORDS = re.compile(r"""[\s=,'"\[\]{}]+""")

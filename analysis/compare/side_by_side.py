@@ -10,7 +10,7 @@ from analysis.render import Finding, by_severity
 from analysis.summary.aggregate import SUBJECTS
 from analysis.summary.summary import Summary
 
-_CAUSES = ("protocol", "exception", "message", "reason", "expected")
+_CAUSES = ("protocol", "exception", "message", "reason", "expected", "properties", "causes")
 """The further fields that are not figures, so that one finding cannot stand for another if they differ."""
 
 

@@ -1,40 +1,38 @@
 """The table of a comparison, which the terminal, pages, notebooks and the course all show.
 
-Each configuration is a row, and every number has a heading. The three results are always shown, and
-other columns only if they have something to report. A terminal that is too narrow continues with the
-remaining columns in a second table.
+Each configuration is a row, and each cell has one number. The three results are always shown, and other
+columns only if they report a problem or differ between rows.
 """
 
 from __future__ import annotations
 
 from collections.abc import Callable, Iterator, Sequence
+from dataclasses import replace
+from enum import IntEnum, auto
 from functools import partial
-from itertools import pairwise
 from operator import attrgetter
 from statistics import fmean
 from textwrap import fill
-from typing import Literal, NamedTuple
+from typing import NamedTuple
 
 from analysis.compare.cases import NOT_RUN, Cases, describe_cases
 from analysis.compare.dimensions import find_varied_dimensions
 from analysis.compare.three_results import (
-    election_time,
-    format_availability,
     format_downtime_after_end,
     format_election_time,
     format_rejections,
     format_split_brain_length,
     is_election_blocked,
     is_same_leader_elected,
-    per_run,
 )
-from analysis.confidence import FEWEST_FOR_A_MEAN
 from analysis.findings import ANOMALY_CODES
-from analysis.formatting import format_seconds, format_time_share
+from analysis.formatting import format_time_share
 from analysis.grouping import group_by
 from analysis.measures.distribution import format_observed
+from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS, list_labelled
 from analysis.render import LABELS, Column, Table
+from analysis.render.blocks import MARKS
 from analysis.summary.expectations import format_breaches, format_worst
 from analysis.summary.figures import (
     availability_title,
@@ -45,37 +43,59 @@ from analysis.summary.figures import (
     has_several_elections,
     has_slow_failover,
 )
+from analysis.summary.layout import LOWER_BOUND
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import Summary
 from sim.trace.expectation import split_percentile
 
 _TITLE_WIDTH = 10
-_BLOCKED = "[a]"
-_SAME_LEADER = "[b]"
-_TWO_LEADERS = "*"
+_TWO_LEADERS, _BLOCKED, _SAME_LEADER = MARKS
+_AT_LEAST = ">"
+_FOOTNOTES = {
+    _TWO_LEADERS: "Includes time with two leaders, so a higher value is not an improvement.",
+    _BLOCKED: "Includes a wait during which a fault made any election impossible.",
+    _SAME_LEADER: "In at least half of these elections, the same node became leader again.",
+    _AT_LEAST: LOWER_BOUND,
+}
+
+
+class _Importance(IntEnum):
+    """The columns that a narrow terminal may leave out, in the order in which it does."""
+
+    SPLIT_BRAIN_LENGTH = auto()
+    WORST_ELECTION = auto()
+    SECONDARY = auto()
+    STALE_WRITES = auto()
+    MEAN_DOWNTIME = auto()
+    FURTHER_PROBLEM = auto()
+    WORST_DOWNTIME = auto()
 
 
 class Quantity(NamedTuple):
-    """A column of results: its heading, and a function that returns its cell for a configuration."""
+    """A column of results.
 
-    title: str
+    Attributes:
+        key: What it shows: a metric for its main column, and otherwise a name such as "downtime.max".
+        column: Its headings and layout.
+        cell: Returns its text for a configuration.
+    """
+
+    key: str
+    column: Column
     cell: Callable[[Summary], str]
 
 
-def tabulate(cases: Cases, *, with_intervals: bool = True) -> Table:
+def tabulate(cases: Cases, verbose: bool = False) -> Table:
     """Return a row for each configuration, under a heading for each scenario if there are several.
 
-    The course leaves out the intervals, because they need scipy, which it does not load in a browser.
+    If `verbose`, a narrow terminal may not leave out any column.
     """
-    summaries = cases.list_summaries()
-    quantities = [*_choose_main(summaries, with_intervals), *_choose_further(summaries)]
-    if cases.has_rivals:
-        names, labelled = _label_by_protocol(cases)
-    else:
-        names, labelled = _label_by_setting(cases)
+    quantities = choose_quantities(cases.list_summaries())
+    names, labelled = label_rows(cases)
 
     columns = [Column(_wrap(name), names_row=True) for name in names]
-    columns += [Column(quantity.title, "number") for quantity in quantities]
+    for quantity in quantities:
+        columns.append(replace(quantity.column, importance=None) if verbose else quantity.column)
     has_groups = any(row.group for row in labelled)
     if has_groups:
         columns.insert(0, Column())
@@ -88,35 +108,43 @@ def tabulate(cases: Cases, *, with_intervals: bool = True) -> Table:
     return Table(columns, rows, has_groups)
 
 
+def choose_quantities(summaries: Sequence[Summary]) -> list[Quantity]:
+    """Return the columns that have something to say about these configurations."""
+    quantities = []
+    # A column full of "PASSED" would seem to praise every row, whatever its availability.
+    if any(summary.status != "pass" for summary in summaries):
+        quantities.append(Quantity("verdict", _column("verdict"), _format_verdict))
+    quantities += _choose_election_time(summaries)
+    quantities += _choose_split_brain(summaries)
+    quantities += _choose_availability(summaries)
+    quantities += _choose_problems(summaries)
+    quantities += _choose_secondary(summaries)
+    quantities += _choose_expectations(summaries)
+    return quantities
+
+
 def _list_cells(summary: Summary | None, quantities: Sequence[Quantity]) -> list[str]:
     if summary is None:
         return [NOT_RUN] + [""] * (len(quantities) - 1)
     return [quantity.cell(summary) for quantity in quantities]
 
 
-def has_overlapping_intervals(cases: Cases) -> bool:
-    """Return whether, in any case, the confidence intervals of two protocols' election times overlap."""
-    for case in cases.each:
-        intervals = sorted(filter(None, map(_find_election_interval, case.summaries)))
-        for (_, earlier_high), (later_low, _) in pairwise(intervals):
-            if later_low <= earlier_high:
-                return True
-    return False
-
-
 def list_footnotes(summaries: Sequence[Summary]) -> list[tuple[str, str]]:
     """Return each mark that the table of these configurations has, with its meaning."""
-    meanings = {
-        _BLOCKED: "Includes a wait during which a fault made any election impossible.",
-        _SAME_LEADER: "In at least half of these elections, the same node became leader again.",
-        _TWO_LEADERS: "Includes time with two leaders, so a higher value is not an improvement.",
-    }
     used = set()
     for summary in summaries:
-        used.update(_mark_election_time(summary))
+        used.add(_mark_election_time(summary))
         if has_lasting_split(summary):
             used.add(_TWO_LEADERS)
-    return [(mark, meaning) for mark, meaning in meanings.items() if mark in used]
+        if any(summary.lower_bounds(metric) for metric in (*TIMES, "split_brain_time", "longest_outage")):
+            used.add(_AT_LEAST)
+    return [(mark, meaning) for mark, meaning in _FOOTNOTES.items() if mark in used]
+
+
+def _column(
+    title: str, importance: _Importance | None = None, shared_title: tuple[str, str] | None = None
+) -> Column:
+    return Column(_wrap(title), "number", shared_title=shared_title, importance=importance)
 
 
 def _wrap(title: str) -> str:
@@ -127,22 +155,29 @@ def _wrap(title: str) -> str:
 # The rows ---------------------------------------------------------------------------------------------
 
 
-class _LabelledRow(NamedTuple):
+class LabelledRow(NamedTuple):
+    """A row of the table, without its results."""
+
     group: str  # the heading above it, or ""
     labels: list[str]
     summary: Summary | None  # None if the protocol refused the settings
 
 
-def _label_by_protocol(cases: Cases) -> tuple[list[str], list[_LabelledRow]]:
+def label_rows(cases: Cases) -> tuple[list[str], list[LabelledRow]]:
+    """Return the headings of the columns that name a row, and the rows."""
+    return _label_by_protocol(cases) if cases.has_rivals else _label_by_setting(cases)
+
+
+def _label_by_protocol(cases: Cases) -> tuple[list[str], list[LabelledRow]]:
     """Return the heading of the labels, and the rows: one for each protocol, grouped by case."""
     rows = []
     for case in cases.each:
         for protocol, summary in case.by_protocol.items():
-            rows.append(_LabelledRow(describe_cases([case]), [protocol], summary))
-    return ["protocol"], rows
+            rows.append(LabelledRow(case.heading, [protocol], summary))
+    return [""], rows
 
 
-def _label_by_setting(cases: Cases) -> tuple[list[str], list[_LabelledRow]]:
+def _label_by_setting(cases: Cases) -> tuple[list[str], list[LabelledRow]]:
     """Return the headings of the labels, and the rows, if each case has only one protocol."""
     settings = [each for each in find_varied_dimensions(cases.list_summaries()) if each.is_setting]
     names = [setting.name for setting in settings]
@@ -157,166 +192,148 @@ def _label_by_setting(cases: Cases) -> tuple[list[str], list[_LabelledRow]]:
                 labels = [setting.text_of[summary] for setting in settings]
                 if shows_protocol:
                     labels.append(summary.protocol)
-                rows.append(_LabelledRow(group, labels, summary))
+                rows.append(LabelledRow(group, labels, summary))
     return names, rows
 
 
 # The three results ------------------------------------------------------------------------------------
 
 
-def _choose_main(summaries: Sequence[Summary], with_intervals: bool) -> Iterator[Quantity]:
-    # A column full of "PASSED" would seem to praise every row, whatever its availability.
-    if any(summary.status != "pass" for summary in summaries):
-        yield Quantity("verdict", _format_verdict)
-
-    intervals = {}
-    if with_intervals:
-        intervals = {summary: _find_election_interval(summary) for summary in summaries}
-    name = _name_median("election_time", summaries)
-    title = _wrap(name)
-    if any(intervals.values()):
-        title = f"{fill(name, 14)}\n(95% confidence\ninterval)"
-    yield Quantity(title, lambda summary: _format_election_cell(summary, intervals.get(summary)))
-    if any(0 < summary.runs_with_election_time < summary.runs for summary in summaries):
-        yield Quantity("runs\nwith an\nelection", _format_runs_with_election)
-
-    yield Quantity("runs\nwith\nsplit\nbrain", partial(format_runs_with, "split_brain_time"))
-    if any(summary.runs_with("split_brain_time") for summary in summaries):
-        yield Quantity("median\nsplit\nbrain\nlength", format_split_brain_length)
-
-    yield _describe_availability(summaries, with_intervals)
-    if any(summary.downtime_after_end.runs for summary in summaries):
-        yield Quantity("worst\ndowntime\nafter\nthe end", format_downtime_after_end)
-    if any(map(count_runs_with_rejections, summaries)):
-        yield Quantity("fencing\nrejected\na write\n(runs)", format_rejections)
-
-
-def _name_median(metric: str, summaries: Sequence[Summary]) -> str:
-    if any(map(has_several_elections, summaries)):
-        return f"median of each run's longest {metric.removesuffix('_time')}"
-    return f"median {metric.replace('_', ' ')}"
-
-
 def _format_verdict(summary: Summary) -> str:
     return "ok" if summary.status == "pass" else LABELS[summary.status]
 
 
-def _find_election_interval(summary: Summary) -> tuple[float, float] | None:
-    spread = election_time(summary)
-    return spread.interval if spread else None
+def _has_several_runs(summaries: Sequence[Summary]) -> bool:
+    return any(summary.runs > 1 for summary in summaries)
 
 
-def _format_election_cell(summary: Summary, interval: tuple[float, float] | None) -> str:
-    text = format_election_time(summary)
-    if interval:
-        text = _add_interval(text, *map(format_seconds, interval))
-    return f"{text} {''.join(_mark_election_time(summary))}".rstrip()
+def _choose_election_time(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+    name = _name_time("election_time", summaries)
+    if not _has_several_runs(summaries) or not any(each.runs_with_election_time for each in summaries):
+        yield Quantity("election_time", _column(name), _format_election_cell)
+        return
+    yield Quantity("election_time", _column(f"median {name}", None, (name, "median")), _format_election_cell)
+    worst = _column(f"worst {name}", _Importance.WORST_ELECTION, (name, "worst"))
+    yield Quantity("election_time.max", worst, partial(_format_percentile, "election_time", "max"))
+    if any(0 < summary.runs_with_election_time < summary.runs for summary in summaries):
+        runs = _column("runs with an election", _Importance.SECONDARY, (name, "runs"))
+        yield Quantity("election_time.runs", runs, _format_runs_with_election)
 
 
-def _mark_election_time(summary: Summary) -> list[str]:
-    """Return the marks of an election time that cannot be compared with that of a plain failover."""
-    marks = []
+def _name_time(metric: str, summaries: Sequence[Summary]) -> str:
+    """Return the name of one of `TIMES`. Of several in one run, only the longest counts."""
+    if any(map(has_several_elections, summaries)):
+        return f"longest {metric.removesuffix('_time')}"
+    return metric.replace("_", " ")
+
+
+def _format_election_cell(summary: Summary) -> str:
+    return format_election_time(summary) + _mark_election_time(summary)
+
+
+def _mark_election_time(summary: Summary) -> str:
+    """Return the mark of an election time that cannot be compared with that of a plain failover, or ""."""
     if is_election_blocked(summary):
-        marks.append(_BLOCKED)
-    if is_same_leader_elected(summary):
-        marks.append(_SAME_LEADER)
-    return marks
+        return _BLOCKED
+    return _SAME_LEADER if is_same_leader_elected(summary) else ""
 
 
 def _format_runs_with_election(summary: Summary) -> str:
     return f"{summary.runs_with_election_time:,}/{summary.runs:,}"
 
 
-def _describe_availability(summaries: Sequence[Summary], with_intervals: bool) -> Quantity:
-    """Return the mean availability. Too few runs give no confidence interval, so it then has their range."""
-    title = fill(f"mean {availability_title(summaries)}", width=16)
-    counts = [len(summary._read_values("availability")) for summary in summaries]
-    if not with_intervals or max(counts) < 2:
-        return Quantity(title, partial(_format_availability_cell, None))
-    if min(counts) < FEWEST_FOR_A_MEAN:
-        return Quantity(f"{title}\n(worst and\nbest run)", partial(_format_availability_cell, "range"))
-    return Quantity(f"{title}\n(95% confidence\ninterval)", partial(_format_availability_cell, "confidence"))
+def _format_percentile(metric: str, percentile: str, summary: Summary) -> str:
+    return format_observed(summary.percentile(metric, percentile))
 
 
-def _format_availability_cell(kind: Literal["range", "confidence"] | None, summary: Summary) -> str:
-    text = format_availability(summary)
-    if has_lasting_split(summary):  # an interval would make a misleading number look precise
-        return f"{text} {_TWO_LEADERS}"
-    spread = per_run(summary, "availability") if kind else None
-    if spread is None or spread.interval is None:
-        return text
-    ends = (spread.lowest, spread.highest.value) if kind == "range" else spread.interval
-    like = spread.typical.value
-    if kind == "range" and spread.lowest > 0.95:  # even the worst run gets a decimal
-        like = spread.lowest  # more would only widen a cell such as `99.51% (99.2-99.8)`
-    return _add_interval(text, *(format_time_share(end, like=like) for end in ends))
+def _choose_split_brain(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+    runs = Column("split\nbrain", "number", shared_title=("split brain", "runs"))
+    yield Quantity("split_brain_time", runs, partial(format_runs_with, "split_brain_time"))
+    if any(summary.runs_with("split_brain_time") for summary in summaries):
+        length = _column("median split brain", _Importance.SPLIT_BRAIN_LENGTH, ("split brain", "median"))
+        yield Quantity("split_brain_time.p50", length, _format_split_brain_cell)
 
 
-def _add_interval(typical: str, low: str, high: str) -> str:
-    """Return a value with the ends of its interval, which repeat its unit only if theirs differs.
+def _format_split_brain_cell(summary: Summary) -> str:
+    return format_split_brain_length(summary) if summary.runs_with("split_brain_time") else ""
 
-    >>> _add_interval("4.5 s", "4.1 s", "5.0 s"), _add_interval("0.11 s", "90 ms", "0.12 s")
-    ('4.5 s (4.1-5.0)', '0.11 s (90 ms-0.12 s)')
-    """
-    if low == high:
-        return typical
-    unit = typical.lstrip("0123456789.")
-    if low.endswith(unit) and high.endswith(unit):
-        low = low.removesuffix(unit)
-        high = high.removesuffix(unit)
-    return f"{typical} ({low}-{high})"
+
+def _choose_availability(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+    name = availability_title(summaries)
+    mean_downtime = partial(format_mean, "downtime")
+    if _has_several_runs(summaries):
+        mean = _column("mean downtime", _Importance.MEAN_DOWNTIME, ("downtime", "mean"))
+        yield Quantity("downtime", mean, mean_downtime)
+        worst = _column("worst downtime", _Importance.WORST_DOWNTIME, ("downtime", "worst"))
+        yield Quantity("downtime.max", worst, partial(_format_percentile, "downtime", "max"))
+        name = f"mean {name}"
+    else:
+        yield Quantity("downtime", _column("downtime", _Importance.WORST_DOWNTIME), mean_downtime)
+
+    means = {}
+    for summary in summaries:
+        if shares := summary._read_values("availability").values():
+            means[summary] = fmean(shares)
+    column = Column(fill(name, 12), "number", short_title=fill(name.replace("availability", "avail."), 7))
+    yield Quantity("availability", column, partial(_format_availability, means))
+    if any(summary.downtime_after_end.runs for summary in summaries):
+        after_end = Column("worst\ndowntime\nafter end", "number")
+        yield Quantity("downtime_after_end", after_end, format_downtime_after_end)
+
+
+def _format_availability(means: dict[Summary, float], summary: Summary) -> str:
+    """Return a mean availability, with as many decimals as the worst of all `means` needs."""
+    if summary not in means:
+        return "-"
+    text = format_time_share(means[summary], like=min(means.values()))
+    return text + _TWO_LEADERS if has_lasting_split(summary) else text
 
 
 # What is shown beside the three results ---------------------------------------------------------------
 
 
-def _choose_further(summaries: Sequence[Summary]) -> Iterator[Quantity]:
-    """Yield the problems that occurred, what the election time does not tell, and the expectations."""
-    for title, cell in (*_choose_problems(summaries), *_choose_means_and_medians(summaries)):
-        yield Quantity(_wrap(title), cell)
-    yield from _choose_expectations(summaries)
-
-
 def _choose_problems(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+    """Yield the problems that occurred. Each cell counts runs."""
+    occurred = []
     for metric in ANOMALY_CODES:
         if any(summary.runs_with(metric) for summary in summaries):
-            title = f"runs with {anomaly_title(metric)} (most in one run)"
-            yield Quantity(title, partial(_format_anomalies, metric))
+            occurred.append(metric)
+    # A stale write matters to the user for what it led to, such as a duplicate job.
+    named_by_workload = [metric for metric in occurred if metric != "stale_writes" and METRICS[metric].harm]
+    worst = (named_by_workload or occurred)[:1]
+    for metric in occurred:
+        importance = _Importance.STALE_WRITES if metric == "stale_writes" else _Importance.FURTHER_PROBLEM
+        title = fill(anomaly_title(metric), 8, break_long_words=False)
+        column = Column(title, "number", importance=None if metric in worst else importance)
+        yield Quantity(metric, column, partial(format_runs_with, metric))
     if any(summary.runs_with("not_recovered") for summary in summaries):
-        yield Quantity("runs without recovery", partial(format_runs_with, "not_recovered"))
+        column = _column("never recovered")
+        yield Quantity("not_recovered", column, partial(format_runs_with, "not_recovered"))
+    if any(map(count_runs_with_rejections, summaries)):
+        column = Column("stale write\nrejected", "number", short_title="write\nrejected")
+        yield Quantity("rejected_writes", column, format_rejections)
 
 
-def _choose_means_and_medians(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+def _choose_secondary(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+    """Yield what the election time does not tell."""
+    times = []
     if any(map(has_slow_failover, summaries)):
-        yield Quantity(_name_median("failover_time", summaries), partial(_format_median, "failover_time"))
+        times.append("failover_time")
     if any(summary.distribution("handover_time").runs for summary in summaries):
-        yield Quantity(_name_median("handover_time", summaries), partial(_format_median, "handover_time"))
+        times.append("handover_time")
+    for metric in times:
+        column = _column(f"median {_name_time(metric, summaries)}", _Importance.SECONDARY)
+        yield Quantity(metric, column, partial(_format_percentile, metric, "p50"))
+
     # A short timeout has the best availability even while it deposes leaders that were merely slow.
     if len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1:
-        yield Quantity("elections per run", _format_leader_changes)
+        yield Quantity(
+            "leader_changes", _column("elections per run", _Importance.SECONDARY), _format_leader_changes
+        )
     for metric in list_labelled():
         if any(summary._read_values(metric) for summary in summaries):
-            yield Quantity(f"mean {METRICS[metric].label}", partial(format_mean, metric))
-
-
-def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
-    """Yield the expectations that all share, and any that is not met. A folder may have dozens of others."""
-    checks = (check for summary in summaries for check in summary._limits)
-    for (name, limit, _), alike in group_by(checks, attrgetter("subject")).items():
-        if len(alike) < len(summaries) and all(check.outcome == "ok" for check in alike):
-            continue
-        title = name if split_percentile(name, METRICS)[1] else f"worst\n{name}"
-        yield Quantity(f"{title}\n(expected\n{limit})", partial(_format_expectation, name, limit))
-
-
-def _format_anomalies(metric: str, summary: Summary) -> str:
-    runs = format_runs_with(metric, summary)
-    most = max(summary._read_values(metric).values(), default=0)
-    return f"{runs} ({most:,})" if most else runs
-
-
-def _format_median(metric: str, summary: Summary) -> str:
-    return format_observed(summary.percentile(metric, "p50"))
+            column = _column(f"mean {METRICS[metric].label}", _Importance.SECONDARY)
+            yield Quantity(metric, column, partial(format_mean, metric))
 
 
 def _format_leader_changes(summary: Summary) -> str:
@@ -327,14 +344,32 @@ def _format_leader_changes(summary: Summary) -> str:
     return f"{mean:.2g}" if mean < 10 else f"{mean:,.0f}"
 
 
+def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
+    """Yield each expectation that is not met, and the percentiles on which all rows have one."""
+    checks = []
+    for summary in summaries:
+        checks += summary._limits
+    for (name, limit, _), alike in group_by(checks, attrgetter("subject")).items():
+        is_met = all(check.outcome == "ok" for check in alike)
+        is_percentile = bool(split_percentile(name, METRICS)[1])
+        if is_percentile and (not is_met or len(alike) == len(summaries)):
+            importance = _Importance.SECONDARY if is_met else None
+            column = Column(f"{name}\nexpected\n{limit}", "number", importance=importance)
+        elif not is_met:
+            column = Column(f"runs that fail\n{name}\n{limit}", "number")
+        else:
+            continue
+        yield Quantity(f"expect.{name}", column, partial(_format_expectation, name, limit))
+
+
 def _format_expectation(name: str, limit: str, summary: Summary) -> str:
+    """Return the value of a percentile, or else in how many runs an expectation was not met."""
     for check in summary._limits:
         if (check.name, check.limit) != (name, limit):
             continue
-        if check.outcome == "ok":
+        if check.outcome == "unknown":
+            return "unknown"
+        if split_percentile(name, METRICS)[1]:
             return format_worst(check)
-        outcome: str = check.outcome
-        if runs := format_breaches(check, summary):
-            outcome += f" in {runs} runs"
-        return outcome if check.observed is None else f"{format_worst(check)}, {outcome}"
+        return format_breaches(check, summary) or f"0/{summary.runs:,}"
     return "-"

@@ -8,6 +8,9 @@ from typing import Any, Literal
 
 from analysis.measures.metrics import Metrics
 
+MARKS = "*†‡"
+"""The characters that can follow a number, to refer to a footnote."""
+
 
 @dataclass(frozen=True, slots=True)
 class Paragraph:
@@ -34,19 +37,27 @@ class Column:
             in block characters, which a narrow terminal leaves out. "brief" is text that a terminal cuts off
             instead of wrapping it, and that a pipe gets in full on one line.
         names_row: Whether it continues the name of the row, which the first column begins.
+        shared_title: A heading that it shares with its neighbours, and its own heading below that, such as
+            ("election time", "median"). A terminal shows them in place of `title`.
+        short_title: The heading for a terminal that is too narrow, if there is a shorter one.
+        importance: If it is a number, a terminal that is still too narrow leaves the column out, beginning
+            with the least important.
     """
 
     title: str = ""
     kind: Literal["text", "number", "bars", "brief"] = "text"
     names_row: bool = False
+    shared_title: tuple[str, str] | None = None
+    short_title: str = ""
+    importance: int | None = None
 
 
 @dataclass(frozen=True, slots=True)
 class Table:
     """Rows with a cell for each column. It has a header if any column has a title.
 
-    The first column names the row, and spaces at the start of its cell indent it. A terminal that is too
-    narrow shows the other columns in several tables, each with those that name the row.
+    The first column names the row, and spaces at the start of its cell indent it. If a terminal is too narrow
+    even for the columns that it may not leave out, it shows several tables, each with the names of the rows.
 
     If it `has_groups`, the first column names groups of rows instead, and the second names the row. A
     terminal and a page show each group under its name.
@@ -64,7 +75,7 @@ class Table:
 
 @dataclass(frozen=True, slots=True)
 class Lanes:
-    """Who led when in one run. As a block, it is not in Markdown or JSON, nor in a pipe unless `with_faults`.
+    """Who led when in one run. JSON leaves it out.
 
     Attributes:
         metrics: The metrics of the run.

@@ -18,14 +18,13 @@ _LIST_MARKER = re.compile(r"^(\d+(?=[.)] )|(?=[-+]))")
 
 
 def render(answer: Answer) -> str:
-    """Return an answer as Markdown, in the order of a page. Of lanes and plots it has only the `picture`."""
+    """Return an answer as Markdown. Unlike in a terminal, `blocks` follow the verdict, as on a page."""
     parts = [f"## {_escape(answer.title)}"] if answer.title else []
-    if isinstance(answer.picture, Lanes):
-        parts.append(_fence(plain_picture(answer.picture.metrics.facts)))
+    picture = [answer.picture] if answer.picture else []
+    parts += _blocks([*answer.subject, *picture, *answer.story, *answer.figures], level=3)
+    parts.append("\n".join(map(_render_finding, answer.listed)))
     if conclusion := answer.conclusion:
         parts.append(f"**{_escape(conclusion.label)}** {_escape(conclusion.sentences)}".rstrip())
-    parts += _blocks([*answer.subject, *answer.figures], level=3)
-    parts.append("\n".join(map(_render_finding, answer.listed)))
     parts += _blocks([*answer.blocks, *answer.details], level=3)
     for step in answer.steps:
         parts.append(f"{step.label}: {_escape(step.text)}".rstrip())
@@ -57,6 +56,8 @@ def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
                 yield _LIST_MARKER.sub(r"\1\\", _escape(block.text))
             case Code():
                 yield _fence(block.text)
+            case Lanes():
+                yield _fence(plain_picture(block.metrics.facts))
             case Table() if block.rows:
                 yield _table(block)
             case Section(folded=True):

@@ -50,8 +50,11 @@ class Conclusion:
         """Return the conclusion with a last sentence if the runs met a known limitation of the model."""
         if all(finding.code != MODEL_LIMIT for finding in findings):
             return self
-        remark = "See the warning about a known limitation of the model."
-        return replace(self, text=f"{self.text} {remark}".strip())
+        return self.add("See the warning about a known limitation of the model.")
+
+    def add(self, *sentences: str) -> Conclusion:
+        """Return the conclusion with further sentences."""
+        return replace(self, text=" ".join([self.text, *sentences]).strip())
 
 
 @dataclass(frozen=True, slots=True)
@@ -74,14 +77,15 @@ class Answer:
     Attributes:
         title: The title of the scenario, or else its name.
         subject: Paragraphs that say what was simulated.
-        figures: The main results, which always stand first.
-        blocks: What happened, and anything else.
+        story: The timeline and the events of a single run.
+        figures: The main results.
+        blocks: Anything else.
         findings: The findings, the most severe first.
         conclusion: The verdict, if there is one.
         steps: What the reader can do next.
         verbose: Whether findings of the severity "detail" are shown.
         picture: The lanes or the plot with which a page begins, ahead of the conclusion.
-        tabulated: The codes of the findings that `figures` already tell, and that are not listed again.
+        tabulated: The codes of the findings that the figures or the verdict tell. They are not listed.
     """
 
     title: str = ""
@@ -94,6 +98,7 @@ class Answer:
     verbose: bool = False
     picture: Lanes | Plot | None = None
     tabulated: Collection[str] = ()
+    story: Sequence[Block] = ()
 
     @property
     def listed(self) -> list[Finding]:
@@ -118,7 +123,7 @@ class Answer:
             "title": self.title,
             "subject": [paragraph.text for paragraph in self.subject],
             "figures": list(_as_json(self.figures)),
-            "blocks": list(_as_json(self.blocks)),
+            "blocks": list(_as_json([*self.story, *self.blocks])),
             "conclusion": conclusion and {"label": conclusion.label, "text": conclusion.sentences},
             "steps": [{"label": s.label, "text": s.text, "command": s.command} for s in self.steps],
         }

@@ -6,11 +6,11 @@ import io
 import re
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
-from itertools import pairwise
+from itertools import groupby, pairwise
 from typing import TYPE_CHECKING
 
 from analysis.formatting import fill_lines
-from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Section, Table
+from analysis.render.blocks import MARKS, Block, Code, Column, Lanes, Paragraph, Section, Table
 from analysis.render.catalogue import Severity
 from analysis.render.finding import Finding
 from analysis.render.lanes.text import picture
@@ -48,7 +48,7 @@ _SHELL_WORD = re.compile(r"""(?:--?[\w-]+ (?!-))?(?:[^\s'"]|'[^']*'|"[^"]*")+"""
 """An argument of a command, together with the option whose value it is."""
 _COMMAND_IN_TEXT = re.compile(r"((?<=\S: )|(?<=\S )`)(leadersim [a-z]+|helm template|kubectl kustomize) .*")
 """A command that a message suggests, after a colon or in backticks, with the rest of its line."""
-_ASCII_BARS = str.maketrans("▁▂▃▄▅▆▇█", "..::||##")
+_TO_ASCII = str.maketrans("▁▂▃▄▅▆▇█†‡", "..::||###^")
 
 
 @dataclass(frozen=True, slots=True)
@@ -59,8 +59,8 @@ class OutputCapabilities:
         color: Whether to use ANSI colours.
         width: The width in columns.
         unicode: Whether the encoding has characters beyond ASCII.
-        watched: Whether the stream is a terminal. Otherwise it gets no lanes, and commands and code stay on
-            their lines, so that programs can read them.
+        watched: Whether the stream is a terminal. Otherwise commands and code stay on their lines, so that
+            programs can read them.
     """
 
     color: bool = False
@@ -78,7 +78,7 @@ def render(answer: Answer, look: OutputCapabilities | None = None) -> str:
     writer = _Writer(look or OutputCapabilities())
     paragraphs = [
         writer.subject(answer.title, answer.subject),
-        *writer.blocks([*answer.figures, *answer.blocks]),
+        *writer.blocks([*answer.story, *answer.figures, *answer.blocks]),
         writer.findings(answer.listed),
         *writer.blocks(answer.details),
         writer.conclusion(answer.conclusion) + writer.steps(answer.steps),
@@ -129,7 +129,7 @@ class _Writer:
                     yield "".join(map(self._code, escape_lines(block.text).splitlines()))
                 case Table() if block.rows:
                     yield from self._tables(_escape_table(block))
-                case Lanes() if self._look.watched or block.with_faults:
+                case Lanes():
                     yield self._lanes(block)
                 case Section():
                     yield self._prose(block.title, "bold") + "\n".join(self.blocks(block.blocks))
@@ -169,7 +169,8 @@ class _Writer:
             headings = {index: group for index, (previous, group) in enumerate(groups) if group != previous}
             table = _with_columns(table, range(1, len(table.columns)))
         room = self._room(table)
-        for part in _split(_stack_prose(table, room), room):
+        fitted = _fit(_align_marks(_stack_prose(table, room)), room)
+        for part in _split(fitted, room):
             yield self._table(part, headings)
 
     def _table(self, table: Table, headings: Mapping[int, str]) -> str:
@@ -196,7 +197,7 @@ class _Writer:
         text = self._print(Padding(drawn, (0, 0, 0, _INDENT), expand=False))
         for heading in headings.values():
             text = text.replace(f"{' ' * _INDENT}{_HEADING}\n", self._prose(heading, "bold"), 1)
-        return text if self._look.unicode else text.translate(_ASCII_BARS)
+        return text if self._look.unicode else text.translate(_TO_ASCII)
 
     def findings(self, findings: Sequence[Finding]) -> str:
         width = max((len(finding.severity) for finding in findings), default=0) + _GAP
@@ -340,6 +341,71 @@ def _stack_prose(table: Table, width: int) -> Table:
 
 def _with_columns(table: Table, indexes: Sequence[int]) -> Table:
     return Table([table.columns[i] for i in indexes], [[row[i] for i in indexes] for row in table.rows])
+
+
+def _align_marks(table: Table) -> Table:
+    """Pad the numbers of a column in which some have a mark, so that their digits stay in line."""
+    rows = [list(row) for row in table.rows]
+    for index, column in enumerate(table.columns):
+        plain = [row for row in rows if not row[index].endswith(tuple(MARKS))]
+        if column.kind == "number" and len(plain) < len(rows):
+            for row in plain:
+                row[index] += _TIE
+    return Table(table.columns, rows)
+
+
+def _fit(table: Table, width: int) -> Table:
+    """Return the fullest form of a table that fits. If none does, return the whole table, to be split."""
+    for form in _list_narrower_forms(table):
+        joined = _join_shared_titles(form)
+        if _total(_widths(joined, width)) <= width:
+            return joined
+    return _join_shared_titles(table)
+
+
+def _list_narrower_forms(table: Table) -> Iterator[Table]:
+    """Yield a table, then shorten its headings one by one, and then leave out its optional columns."""
+    yield table
+    columns = list(table.columns)
+    for index, column in enumerate(table.columns):
+        if column.short_title:
+            columns[index] = replace(column, title=column.short_title)
+            yield Table(list(columns), table.rows)
+
+    optional = {index: each.importance for index, each in enumerate(columns) if each.importance is not None}
+    kept = list(range(len(columns)))
+    for index in sorted(reversed(optional), key=optional.__getitem__):  # among equals, from the right
+        kept.remove(index)
+        yield _with_columns(Table(columns, table.rows), kept)
+
+
+def _join_shared_titles(table: Table) -> Table:
+    """Turn neighbours that share a heading into one column, since no cell of rich can span columns."""
+
+    def get_group(index: int) -> str | int:
+        shared = table.columns[index].shared_title
+        return shared[0] if shared else index
+
+    columns = []
+    cells_by_column = []
+    for group, alike in groupby(range(len(table.columns)), get_group):
+        part = _with_columns(table, list(alike))
+        if len(part.columns) == 1:
+            columns.append(part.columns[0])
+            cells_by_column.append([row[0] for row in part.rows])
+            continue
+        titles = [column.shared_title[1] for column in part.columns if column.shared_title]
+        subtitle, *cells = _align_right([titles, *part.rows])
+        columns.append(Column(f"{group}\n{subtitle}", "number"))
+        cells_by_column.append(cells)
+    return Table(columns, list(zip(*cells_by_column, strict=True)))
+
+
+def _align_right(rows: Sequence[Sequence[str]]) -> Iterator[str]:
+    """Yield each row as one text, with its cells in columns."""
+    widths = [max(map(len, cells)) for cells in zip(*rows, strict=True)]
+    for row in rows:
+        yield (" " * _GAP).join(map(str.rjust, row, widths)).replace(" ", _TIE)
 
 
 def _split(table: Table, width: int) -> Iterator[Table]:

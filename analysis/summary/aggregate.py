@@ -93,7 +93,7 @@ def subject_of(finding: Finding) -> tuple[Hashable, ...]:
     if "property" in finding.fields:  # whether or not an assumption was broken
         return (finding.metric,)
     if finding.code == EXCUSED:
-        return finding.code, *finding.fields["properties"]
+        return finding.code, *finding.fields["properties"], *finding.fields["causes"]
     traceback = finding.detail if "exception" in finding.fields else ""
     return finding.code, traceback, *(finding.fields.get(name) for name in (*SUBJECTS, "expected", "reason"))
 

@@ -2,14 +2,15 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
+from analysis.excuses import OVERLAP
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import format_count
 from analysis.grouping import group_by
 from analysis.render import Finding, Severity
-from analysis.render.finding import MODEL_LIMIT
+from analysis.render.finding import EXCUSED, MODEL_LIMIT
 from analysis.summary.figures import TABULATED, count_runs_with_rejections
 from analysis.summary.runs import Runs
 from sim.trace.wording import join_words
@@ -32,6 +33,14 @@ def join_reasons(reasons: Sequence[Reason]) -> str:
     return ", and ".join(clauses)
 
 
+def rule_out_stale_writes(passed: Sequence[Runs]) -> Iterator[str]:
+    """Yield that no write was stale, if that is known. It stands in where `NOTHING_UNSAFE` claims too much."""
+    counts = {each.runs_with("stale_writes") for each in passed} - {None}
+    can_detect = not any(each.runs_with("same_term") for each in passed)
+    if counts == {0} and can_detect:
+        yield "The store accepted no stale write."
+
+
 def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> Iterator[str]:
     """Yield why these configurations pass in spite of split brain, and whether fencing was needed.
 
@@ -49,25 +58,37 @@ def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> 
         return f"{runs:,} of them" if others_failed else format_count(runs, "run")
 
     if with_split_brain:
-        if others_failed:
-            outcome = "They pass"
-        elif is_one_run:
-            outcome = "The run passes"
-        else:
-            outcome = "The runs pass"
         where = "" if is_one_run else f" in {count(with_split_brain)}"
-        yield (
-            f"{outcome} because the store checks fencing tokens, "
-            f"although two nodes acted as leader at the same time (split brain){where}."
-        )
+        yield f"Split brain occurred{where}, and is allowed only because the store is fenced."
 
     if with_rejections and is_one_run:
         writes = sum(passed[0]._read_values("rejected_writes").values())
         yield f"Fencing rejected {format_count(writes, 'write')}."
     elif with_rejections:
-        yield f"Fencing rejected a write in {count(with_rejections)}."
+        yield f"Fencing rejected a former leader's write in {count(with_rejections)}."
     elif with_split_brain:
         yield "The store did not have to reject any write."
+
+
+def summarise_excuses(findings: Iterable[Finding]) -> Iterator[str]:
+    """Yield one sentence on the excused violations of a comparison, with the assumptions that were broken."""
+    properties: list[str] = []
+    causes: list[str] = []
+    for finding in findings:
+        if finding.code == EXCUSED:
+            properties += finding.fields["properties"]
+            causes += finding.fields["causes"]
+    if not properties:
+        return
+    subjects = ["stepping down late" if name == OVERLAP else f"a violation of {name}" for name in properties]
+    subject = join_words(list(dict.fromkeys(subjects)), "or")
+    cause = join_words(list(dict.fromkeys(causes)), "or")
+    yield f"Where {cause} broke the protocol's assumptions, {subject} is not counted as a bug."
+
+
+def is_serious_anomaly(finding: Finding) -> bool:
+    """Return whether a finding reports damage to the workload, such as lost writes or duplicate jobs."""
+    return finding.is_serious and finding.metric in ANOMALY_CODES
 
 
 def list_allowed_problems(findings: Sequence[Finding]) -> list[Reason]:

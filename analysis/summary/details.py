@@ -7,14 +7,13 @@ from operator import itemgetter
 
 from analysis.checks import CheckResult
 from analysis.formatting import (
-    format_duration,
     format_instant,
     format_value,
 )
 from analysis.grouping import group_by
 from analysis.measures.assumptions import bounds
 from analysis.measures.columns import AT_LEAST, time_of
-from analysis.measures.distribution import format_observed, longest_of
+from analysis.measures.distribution import Observed, format_observed, longest_of
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS, Metrics, format_metric, list_headlines
 from analysis.render import LABELS, Block, Column, Section, Table
@@ -22,7 +21,6 @@ from analysis.summary.expectations import format_worst
 from analysis.summary.figures import name_time
 from analysis.summary.runs import Runs
 from analysis.verdict import Verdict
-from protocols.api import SECOND
 from sim.trace.records import Violated
 
 _VIOLATIONS_MAX = 40
@@ -92,13 +90,7 @@ def _metrics_table(measured: Mapping[str, str], details: bool, with_definitions:
 
 
 def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:
-    """Return the checks, the confidence intervals of the medians, and a line for each run."""
-    medians = []
-    for metric in TIMES:
-        median = runs.distribution(metric).median
-        if median and median.low is not None and median.high is not None:
-            times = (format_duration(time * SECOND) for time in (median.value, median.low, median.high))
-            medians.append([name_time(metric, [runs]), *times])
+    """Return the checks, the confidence intervals, and a line for each run."""
     longest = runs.distribution("longest_outage")
     by_run = [
         [
@@ -109,10 +101,9 @@ def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:
         ]
         for run in runs._tables.select("runs", "seed", "verdict", "reason")
     ]
-    limits = [Column(title, "number") for title in ("median", "from", "to")]
     tables = {
         "Checks, each in its worst run": _tabulate_checks(checks),
-        "Medians and their 95% confidence intervals": Table([Column(), *limits], medians),
+        "95% confidence intervals": _tabulate_intervals(runs),
         "Elections by their likely cause": _tabulate_causes(runs),
         "Each run": Table(
             [Column("seed", "number"), Column("verdict"), Column("longest outage", "number"), Column()],
@@ -120,6 +111,24 @@ def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:
         ),
     }
     return [Section(title, [table], folded=True) for title, table in tables.items() if table.rows]
+
+
+def _tabulate_intervals(runs: Runs) -> Table:
+    """Return the medians and means that have a confidence interval. A mean needs 100 runs for that."""
+    estimates = []
+    for metric in TIMES:
+        estimates.append((f"median {name_time(metric, [runs])}", metric, runs.distribution(metric).median))
+    for metric in ("downtime", "availability"):
+        estimates.append((f"mean {metric}", metric, runs.mean(metric)))
+    rows = []
+    for label, metric, estimate in estimates:
+        if estimate and estimate.low is not None and estimate.high is not None:
+            values = (estimate.value, estimate.low, estimate.high)
+            rows.append(
+                [label, *(format_observed(Observed(value), METRICS[metric].unit) for value in values)]
+            )
+    numbers = [Column(title, "number") for title in ("estimate", "from", "to")]
+    return Table([Column(), *numbers], rows)
 
 
 def _tabulate_causes(runs: Runs) -> Table:

@@ -20,11 +20,12 @@ from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
-from analysis.compare.cases import Cases, describe_protocols
+from analysis.compare.cases import Cases, tabulate_protocols
 from analysis.compare.table import list_footnotes, tabulate
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Rows
 from analysis.render import Answer, Table
+from analysis.render.finding import EXCUSED
 from analysis.render.lanes import build_drawing
 from analysis.render.lanes.animation import animation, window
 from analysis.result import Result
@@ -275,7 +276,7 @@ class Playground:
         """Make the first `count` runs of the lesson's table, and return the table once a seed is complete.
 
         The page asks for one more run at a time, so that its other calls need not wait. Each row has the
-        `cells` that `leadersim compare` prints, without their intervals, and the `setup` of a run to watch.
+        `cells` that `leadersim compare` prints, and the `setup` of a run to watch.
         """
         summaries = {cell: Summary(*cell) for cell in product(self.rows, self.protocols)}
         if not 0 < count <= COMPARED_SEEDS * len(summaries):
@@ -285,16 +286,19 @@ class Playground:
         if count % len(summaries):
             return None
         cases = Cases(list(summaries.values()), {}, ())
-        table = tabulate(cases, with_intervals=False)
+        table = tabulate(cases)
         rows = []
         for summary, (_, _, *cells) in zip(cases.list_summaries(), table.rows, strict=True):
             setup = self._set_up_cell(summary.scenario, summary.protocol, _choose_seed(summary))
             rows.append({"cells": cells, "setup": setup})
-        footnotes = [f"{mark} {meaning}" for mark, meaning in list_footnotes(cases.list_summaries())]
+        notes = [f"{mark} {meaning}" for mark, meaning in list_footnotes(cases.list_summaries())]
+        if protocols := tabulate_protocols(cases):
+            for protocol, timeout, needs, store in protocols.rows:
+                notes.append(f"{protocol} ({timeout}) needs {needs}, and writes to {store}.")
         return {
             "columns": [column.title for column in table.columns[2:]],
             "rows": rows,
-            "notes": [*footnotes, *describe_protocols(cases)],
+            "notes": notes,
         }
 
     def _set_up_cell(self, row: str, protocol: str, seed: int) -> Setup:
@@ -421,7 +425,7 @@ def _shown(answer: Answer) -> dict[str, Any]:
         "label": conclusion.label,
         "text": conclusion.sentences,
         "figures": [row for block in answer.figures[:1] if isinstance(block, Table) for row in block.rows],
-        "findings": [finding.as_dict() for finding in replace(answer, tabulated=()).listed],
+        "findings": [finding.as_dict() for finding in replace(answer, tabulated=[EXCUSED]).listed],
     }
 
 

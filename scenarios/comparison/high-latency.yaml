@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: high-latency
-title: The leader crashes, and latency is 100 ms
+title: The leader crashes on a slow network
 description: >-
   The same as crashed-leader, except that every message takes 100 ms instead of 2 ms. Every protocol is
   down for longer. The slower round trips add less to an election than it varies between seeds.

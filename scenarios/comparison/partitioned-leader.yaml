@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: partitioned-leader
-title: The leader is partitioned, but not from its clients or store
+title: The leader is partitioned, but still reaches its client and the store
 description: >-
   The same as crashed-leader, except that the leader keeps running. It loses contact with the other nodes and
   with any server that holds its lease or session, but can still reach its client and any external store.

@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: partitioned-with-drift
-title: Same partition, but the leader's clock is at half speed
+title: The leader is partitioned, and its clock runs at half speed
 description: >-
   The same as partitioned-leader, except that the leader's clock runs at half speed. This is a broken clock,
   chosen to exceed the safety margins of both the lease and ZooKeeper. A healthy clock drifts by about

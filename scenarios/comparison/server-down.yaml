@@ -1,7 +1,7 @@
 # yaml-language-server: $schema=../scenario.schema.json
 schema: 3
 name: server-down
-title: Raft's leader, the lease's database or the leading ZooKeeper server is down for 12 s
+title: Raft's leader, the lease's server or ZooKeeper's leading server is down for 12 s
 description: >-
   The server that decides who leads crashes, and restarts after 12 s. For Raft that is the leader itself.
   For the lease it is the only database, and for ZooKeeper it is the leader of the three servers. Losing

@@ -1,31 +1,13 @@
-"""What a protocol assumes, and how a monitor reports that a run has broken it."""
+"""What a protocol assumes, taken over all its roles and properties."""
 
 from __future__ import annotations
 
 from collections.abc import Iterable, Sequence
-from dataclasses import dataclass
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.syntax.quantities import write_duration
 
 PPB_PER_PPM = 1000
-
-
-@dataclass(frozen=True, slots=True)
-class BrokenAssumption:
-    """An assumption that the run has broken. `guarantees.py` decides what follows from that.
-
-    Attributes:
-        text: What has happened, as a clause.
-        key: The key of `must_tolerate` that can cover it, or "" if none can.
-        measured: The worst value so far, in ppb or nanoseconds, if that key is a limit.
-        is_specific: Whether it concerns the property in question, and not simply all of them.
-    """
-
-    text: str
-    key: str = ""
-    measured: int = 0
-    is_specific: bool = False
 
 
 def combine(assumptions: Sequence[Assumptions]) -> Assumptions:

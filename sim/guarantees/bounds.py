@@ -10,8 +10,8 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from protocols.api import Assumptions
-from sim.guarantees.assumptions import PPB_PER_PPM, BrokenAssumption, format_duration, ratio
-from sim.trace.records import BoundMeasured
+from sim.guarantees.assumptions import PPB_PER_PPM, format_duration, ratio
+from sim.trace.records import BoundMeasured, BrokenAssumption
 from sim.trace.wording import join_words
 
 if TYPE_CHECKING:
@@ -119,11 +119,14 @@ class Bounds:
     def list_broken(self, property: str | None) -> Iterator[BrokenAssumption]:
         """Yield the exceeded bounds of this property, and those that all share."""
         for bound in self._bounds:
-            if not bound.properties or property in bound.properties:
-                measured, where = self._measure(bound)
-                if bound.is_broken(measured):
-                    text = self._describe(bound, measured, where)
-                    yield BrokenAssumption(text, bound.name, measured, is_specific=bool(bound.properties))
+            applies = not bound.properties or property in bound.properties
+            if not applies or bound.assumed is None:
+                continue
+            measured, where = self._measure(bound)
+            if bound.is_broken(measured):
+                text = self._describe(bound, measured, where)
+                is_specific = bool(bound.properties)
+                yield BrokenAssumption(text, bound.name, measured, is_specific, where, bound.assumed)
 
     def measure_worst(self, key: str) -> int:
         """Return the worst value so far, among all nodes of the protocol, of what this key limits."""

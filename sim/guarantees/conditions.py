@@ -5,9 +5,10 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterator, Sequence
 
 from protocols.api import ProtocolSpec
-from sim.guarantees.assumptions import BrokenAssumption, format_duration
+from sim.guarantees.assumptions import format_duration
 from sim.guarantees.lost_renewals import watch_lost_renewals
 from sim.invariants.registry import Listen
+from sim.trace.records import BrokenAssumption
 
 
 class Conditions:

@@ -30,13 +30,12 @@ from __future__ import annotations
 from collections.abc import Iterable
 from typing import TYPE_CHECKING
 
-from sim.guarantees.assumptions import BrokenAssumption
 from sim.guarantees.bounds import Bounds
 from sim.guarantees.conditions import Conditions
 from sim.guarantees.lost_state import OF_CONSENSUS, LostState
 from sim.guarantees.programs import ProgramAssumptions
 from sim.invariants.registry import OF_LIVENESS, OF_OWN_WRITES
-from sim.trace.records import RunStarted, Violated
+from sim.trace.records import BrokenAssumption, RunStarted, Violated
 
 if TYPE_CHECKING:
     from sim.scenario import Scenario
@@ -86,7 +85,7 @@ class GuaranteeMonitor:
         exceeded = _describe(each for each in found if each.key in self.bounds.required)
         if exceeded and not broken:
             evidence += f" (within must_tolerate, but beyond the protocol's assumptions: {exceeded})"
-        return Violated(self._world.now, property, nodes, evidence, _describe(broken))
+        return Violated(self._world.now, property, nodes, evidence, _describe(broken), tuple(broken))
 
     def applies(self, property: str) -> bool:
         """Return whether violations of a property are recorded at all (rule 1)."""

@@ -21,10 +21,9 @@ from sim.accuracy import NOTABLE_DRIFT_PPB
 from sim.faults import Fault
 from sim.faults.network import LinkFault, ResetConnections
 from sim.faults.requests import Lose
-from sim.guarantees.assumptions import BrokenAssumption
 from sim.guarantees.bounds import Bounds
 from sim.invariants.registry import OF_OWN_WRITES
-from sim.trace.records import BecameLeader, Crashed, FaultStarted, Started
+from sim.trace.records import BecameLeader, BrokenAssumption, Crashed, FaultStarted, Started
 
 if TYPE_CHECKING:
     from sim.world import World

@@ -25,6 +25,7 @@ from sim.scenario.examples import EXAMPLES
 from sim.scenario.expectations import key_by_metric
 from sim.scenario.hardware import Clocks, Disk
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
+from sim.shell import BLANK
 from sim.syntax import yaml_document as documents
 from sim.syntax.base import Context, Model, keys_of, nearest, validate_arguments, validate_document
 from sim.syntax.links import Network
@@ -41,8 +42,6 @@ from sim.workloads import registry as workloads
 
 S = TypeVar("S", bound=Scenario)
 M = TypeVar("M", bound=Model)
-BLANK = "blank"
-"""The name of the shipped file without settings, from which `--set` can build any scenario."""
 
 
 def read_document(path: str | FilePath, trust: Trust, kind: FileKind = FileKind.SCENARIO) -> Document:

@@ -13,7 +13,7 @@ from dataclasses import fields, replace
 from functools import cache
 from typing import Any
 
-from sim.trace.records import Record
+from sim.trace.records import BrokenAssumption, Record
 
 
 class NodeNames:
@@ -41,6 +41,8 @@ class NodeNames:
             return self.in_text(value)
         if type(value) in (tuple, list):
             return type(value)(map(self.in_value, value))
+        if type(value) is BrokenAssumption:
+            return value._replace(text=self.in_text(value.text), where=self.in_text(value.where))
         if type(value) is dict:
             return {self.in_value(key): self.in_value(part) for key, part in value.items()}
         return value

@@ -1,0 +1,111 @@
+"""Puts into words the violations that do not count as bugs, because the run had broken an assumption.
+
+They must stay visible. A broken assumption excuses every later violation, even one that it did not cause, so
+a pause of 1 ms can hide a real bug. A reader who is told how long the pause was can notice that.
+"""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from operator import attrgetter
+
+from analysis.checks import CheckResult, fails_because_of, fails_by_default
+from analysis.formatting import capitalise, format_duration, format_value
+from analysis.grouping import group_by
+from analysis.measures.facts import Facts
+from analysis.render.finding import EXCUSED, Finding
+from sim.trace.records import BrokenAssumption, Paused, Violated
+from sim.trace.wording import join_words
+
+OVERLAP = "exclusive_leadership"
+"""The property that a leader violates by stepping down late."""
+_CAUSES = {
+    "clock_rate": "clock drift",
+    "clock_error": "a clock error",
+    "pause": "a pause",
+    "delay": "a message delay",
+    "lost_state": "lost state",
+    "": "the scenario",
+}
+"""What has broken an assumption, by the key of `must_tolerate` that can cover it."""
+
+
+def find_excused_violations(facts: Facts, checks: Sequence[CheckResult]) -> Iterator[Finding]:
+    """Yield a finding for each excuse, unless the run fails anyway for the violations that it excuses."""
+    first_by_property: dict[str, Violated] = {}
+    for violation in facts.of(Violated):
+        if not fails_by_default(violation) and not fails_because_of(checks, violation.property):
+            first_by_property.setdefault(violation.property, violation)
+
+    for excuse, alike in group_by(first_by_property.values(), attrgetter("broken_assumption")).items():
+        first = alike[0]
+        fields = {
+            "properties": [violation.property for violation in alike],
+            "excuse": excuse,
+            "causes": sorted({_CAUSES[broken.key] for broken in first.excuses}),
+            "what": capitalise(_describe_violations(alike, names_nodes=True)),
+            "what_in_general": _describe_violations(alike, names_nodes=False),
+            "because": _describe_excuses(first, facts),
+        }
+        yield Finding(EXCUSED, fields)
+
+
+def _describe_violations(violations: Sequence[Violated], *, names_nodes: bool) -> str:
+    clauses = []
+    for violation in violations:
+        if violation.property != OVERLAP:
+            clauses.append(f"the property {violation.property} was violated")
+        elif names_nodes:
+            old, new = violation.nodes
+            clauses.append(f"{old} had not stepped down when {new} took over")
+        else:
+            clauses.append("a leader had not stepped down when its successor took over")
+    return join_words(clauses)
+
+
+def _describe_excuses(violation: Violated, facts: Facts) -> str:
+    """Return the words that follow "because"."""
+    clauses = [_describe_excuse(broken, violation, facts) for broken in violation.excuses]
+    text = "; also, ".join(clauses)
+    if all(broken.key for broken in violation.excuses):
+        text += " (see `must_tolerate`)"
+    return text
+
+
+def _describe_excuse(broken: BrokenAssumption, violation: Violated, facts: Facts) -> str:
+    if not broken.where:  # it is not a limit, so there are no numbers to compare
+        return broken.text
+
+    where = broken.where
+    measured = format_duration(broken.measured)
+    limit = f"at most {format_duration(broken.assumed)}"
+    match broken.key:
+        case "pause":
+            event = _describe_pause(broken, violation, facts)
+            limit = limit if broken.assumed else "no pauses"
+        case "clock_rate":
+            event = f"{where}'s clock drifted by {format_value(broken.measured / 1000, 'ppm')}"
+            limit = f"at most {format_value(broken.assumed / 1000, 'ppm')}"
+        case "clock_error":
+            event = f"{where}'s clock was off by {measured}"
+        case _:
+            event = f"a message from {where.replace('>', ' to ')} took {measured}"
+    return f"{event}, and {facts.start.protocol} assumes {limit}"
+
+
+def _describe_pause(broken: BrokenAssumption, violation: Violated, facts: Facts) -> str:
+    """Return the longest pause that had begun by the time of a violation, with its whole length.
+
+    If the first node of the violation, such as the old leader, was paused for too long, that pause is chosen.
+    """
+    pauses = [(False, broken.measured, broken.where)]
+    for pause in facts.timeline.interruptions:
+        if type(pause.start) is not Paused or pause.from_ns > violation.at_ns:
+            continue
+        to_ns = facts.duration_ns if pause.to_ns is None else pause.to_ns
+        was_too_long = min(to_ns, violation.at_ns) - pause.from_ns > broken.assumed
+        is_involved = pause.node in violation.nodes[:1]
+        if was_too_long and (is_involved or pause.node == broken.where):
+            pauses.append((is_involved, to_ns - pause.from_ns, pause.node))
+    _, length_ns, node = max(pauses)
+    return f"{node} was paused for {format_duration(length_ns)}"
