@@ -8,7 +8,7 @@ from typing import Any, Literal
 
 from analysis.measures.metrics import Metrics
 
-MARKS = "*†‡"
+MARKS = ("*", "†", "‡")
 """The characters that can follow a number, to refer to a footnote."""
 
 

@@ -347,7 +347,7 @@ def _align_marks(table: Table) -> Table:
     """Pad the numbers of a column in which some have a mark, so that their digits stay in line."""
     rows = [list(row) for row in table.rows]
     for index, column in enumerate(table.columns):
-        plain = [row for row in rows if not row[index].endswith(tuple(MARKS))]
+        plain = [row for row in rows if not row[index].endswith(MARKS)]
         if column.kind == "number" and len(plain) < len(rows):
             for row in plain:
                 row[index] += _TIE

@@ -34,7 +34,7 @@ def join_reasons(reasons: Sequence[Reason]) -> str:
 
 
 def rule_out_stale_writes(passed: Sequence[Runs]) -> Iterator[str]:
-    """Yield that no write was stale, if that is known. It stands in where `NOTHING_UNSAFE` claims too much."""
+    """Yield that no write was stale, if that is known. Use it where `NOTHING_UNSAFE` claims too much."""
     counts = {each.runs_with("stale_writes") for each in passed} - {None}
     can_detect = not any(each.runs_with("same_term") for each in passed)
     if counts == {0} and can_detect:
