@@ -10,7 +10,7 @@ from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
 from analysis.checks import CheckResult, fails_because_of, fails_by_default
-from analysis.formatting import capitalise, format_duration, format_value
+from analysis.formatting import format_duration, format_value
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.render.finding import EXCUSED, Finding
@@ -43,24 +43,17 @@ def find_excused_violations(facts: Facts, checks: Sequence[CheckResult]) -> Iter
             "properties": [violation.property for violation in alike],
             "excuse": excuse,
             "causes": sorted({_CAUSES[broken.key] for broken in first.excuses}),
-            "what": capitalise(_describe_violations(alike, names_nodes=True)),
-            "what_in_general": _describe_violations(alike, names_nodes=False),
+            "what": join_words([_describe_violation(violation) for violation in alike]),
             "because": _describe_excuses(first, facts),
         }
         yield Finding(EXCUSED, fields)
 
 
-def _describe_violations(violations: Sequence[Violated], *, names_nodes: bool) -> str:
-    clauses = []
-    for violation in violations:
-        if violation.property != OVERLAP:
-            clauses.append(f"the property {violation.property} was violated")
-        elif names_nodes:
-            old, new = violation.nodes
-            clauses.append(f"{old} had not stepped down when {new} took over")
-        else:
-            clauses.append("a leader had not stepped down when its successor took over")
-    return join_words(clauses)
+def _describe_violation(violation: Violated) -> str:
+    if violation.property == OVERLAP:
+        old, new = violation.nodes
+        return f"{old} had not stepped down when {new} took over"
+    return f"the property {violation.property} was violated"
 
 
 def _describe_excuses(violation: Violated, facts: Facts) -> str:

@@ -77,7 +77,7 @@ class Answer:
     Attributes:
         title: The title of the scenario, or else its name.
         subject: Paragraphs that say what was simulated.
-        story: The timeline and the events of a single run.
+        story: What leads up to the results: the timeline and the events of a run, or the compared protocols.
         figures: The main results.
         blocks: Anything else.
         findings: The findings, the most severe first.

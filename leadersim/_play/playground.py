@@ -293,8 +293,12 @@ class Playground:
             rows.append({"cells": cells, "setup": setup})
         notes = [f"{mark} {meaning}" for mark, meaning in list_footnotes(cases.list_summaries())]
         if protocols := tabulate_protocols(cases):
-            for protocol, timeout, needs, store in protocols.rows:
-                notes.append(f"{protocol} ({timeout}) needs {needs}, and writes to {store}.")
+            for protocol, *cells in protocols.rows:
+                traits = [
+                    f"{column.title} {cell}"
+                    for column, cell in zip(protocols.columns[1:], cells, strict=True)
+                ]
+                notes.append(f"{protocol}: {'; '.join(traits)}.")
         return {
             "columns": [column.title for column in table.columns[2:]],
             "rows": rows,
