@@ -279,7 +279,7 @@ def test_a_variant_is_not_said_to_pick_a_random_timeout() -> None:
         {**CRASH, "duration": "9s", "protocol": "raft"}, ["raft", FIXED_WAIT], seeds=1
     )
 
-    assert " ".join(str(comparison).split()).count("picks a random timeout") == 1
+    assert " ".join(str(comparison).split()).count("random, 150ms to 300ms") == 1
 
 
 def test_a_variant_is_not_trusted_to_vary_the_timing_of_a_fault() -> None:

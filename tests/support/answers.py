@@ -25,18 +25,18 @@ def finding_of(summary: Summary | Comparison, code: str) -> Finding:
     return summary.findings[codes(summary).index(code)]
 
 
-def main_table(summary: Summary | Comparison) -> Table:
-    """Return the table that stands first in the answer."""
-    table = summary._answer().figures[0]
+def main_table(summary: Summary | Comparison, verbose: bool = False) -> Table:
+    """Return the table of the results."""
+    table = summary._answer(verbose).figures[0]
     assert isinstance(table, Table)
     return table
 
 
-def figures_of(summary: Summary) -> dict[str, list[str]]:
-    """Return the lines of each main figure of one run by its label, such as "downtime"."""
+def figures_of(summary: Summary, verbose: bool = False) -> dict[str, list[str]]:
+    """Return the lines of each main figure of one run by its label, such as "availability"."""
     figures: dict[str, list[str]] = {}
     lines: list[str] = []
-    for label, line in main_table(summary).rows:
+    for label, line in main_table(summary, verbose).rows:
         if label:
             lines = figures[label] = []
         lines.append(line)

@@ -53,7 +53,11 @@ def test_the_demo_fits_80_columns_and_its_page_has_a_run_of_each_cell(
     page = html.unescape(Path("comparison.html").read_text("utf-8"))
     replays = re.findall(r"<pre>leadersim (run .*)</pre>", page)
 
-    assert sum(line.startswith("  raft ") for line in lines) == 6  # or it would have needed a second table
+    assert (
+        sum(line.startswith("  raft ") for line in lines) == 1 + 6
+    )  # or it would have needed a second table
+    assert len(lines) <= 47
+    assert not [line for line in lines if line.startswith(("note", "warning"))]
     assert max(map(len, lines)) <= 80
     assert re.search(r"<h1>raft, lease and zookeeper in 6 scenarios</h1>\s*<figure><img", page)
     assert len(set(replays)) == page.count("<leader-lanes><script") == 6 * 3

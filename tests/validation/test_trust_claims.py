@@ -73,8 +73,7 @@ def test_the_difference_between_real_runs_is_that_of_the_data() -> None:
 
     for page in (ACCURACY, COMPARISONS):
         assert f"medians of {high:.0f} ms and {low:.0f} ms" in prose(page)
-    for page in (ACCURACY, README):
-        assert re.findall(r"differ by (?:up to )?(\d+) ?%", prose(page)) == [f"{100 * (high / low - 1):.0f}"]
+    assert re.findall(r"differ by (?:up to )?(\d+) ?%", prose(ACCURACY)) == [f"{100 * (high / low - 1):.0f}"]
 
 
 def test_settings_that_were_used_for_fitting_are_not_counted_as_new() -> None:
@@ -111,11 +110,10 @@ def test_the_accuracy_page_agrees_with_the_full_comparisons() -> None:
 
 def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
     differences = [abs(int(row[4].strip("*% "))) for row in table(ACCURACY, "| what was done |")]
-    (tolerance,) = re.findall(r"accepts a difference of (\d+) ?% for etcd", prose(ACCURACY))
     *_, second, largest = sorted(differences)
 
     assert len(differences) == 9
-    for claim in ("nine experiments", f"within {second}%", f"{largest}% too low", f"target of {tolerance}%"):
+    for claim in ("nine experiments", f"within {second}%", f"{largest}% too low"):
         assert claim in prose(README)
 
 

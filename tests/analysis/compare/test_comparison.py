@@ -155,8 +155,7 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     comparison = Comparison([split, slow])
 
     assert (split.status, comparison.status) == ("pass", status)
-    assert "pass because the store checks fencing tokens, although two" in comparison._conclusion().text
-    assert f"(split brain) in {count}." in comparison._conclusion().text
+    assert f"in {count}, and is allowed only because the store is fenced." in comparison._conclusion().text
     assert "The store did not have to reject any write." in comparison._conclusion().text
     assert "Nothing unsafe" not in comparison._conclusion().text
 
@@ -243,7 +242,7 @@ def test_the_table_and_the_conclusion_say_that_a_leader_was_not_replaced() -> No
 
 def test_the_conclusion_says_how_little_few_runs_exclude() -> None:
     """Six runs all miss what happens in 39 % of the runs with a probability of 0.61 ** 6, which is 5 %."""
-    assert "as often as 39" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
+    assert "hits 39% of all runs" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
 
 
 @pytest.mark.parametrize("latencies", [(1, 100, 1000), (1, 125, 500, 1250)])

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
+from itertools import chain
 from typing import Any
 
 import pytest
@@ -31,48 +32,85 @@ def configure(scenario: str, protocol: str, *runs: Iterable[Record]) -> Summary:
 
 
 def read_column(comparison: Comparison, title: str) -> list[str]:
-    """Return the cells of the one column whose heading begins with these words."""
+    """Return the cells of the one column that has this heading."""
     table = main_table(comparison)
     titles = [" ".join(column.title.split()) for column in table.columns]
-    (index,) = (index for index, own in enumerate(titles) if own.startswith(title))
-    return [row[index] for row in table.rows]
+    return [row[titles.index(title)] for row in table.rows]
 
 
-def test_each_configuration_is_a_row_under_the_name_and_title_of_its_scenario() -> None:
+def render(comparison: Comparison, width: int, verbose: bool = False) -> str:
+    return terminal.render(comparison._answer(verbose), terminal.OutputCapabilities(width=width))
+
+
+def find_rows(screen: str, protocol: str) -> list[list[str]]:
+    """Return the words of each line of results that belongs to a protocol."""
+    lines = [line.split()[1:] for line in screen.splitlines() if line.startswith(f"  {protocol} ")]
+    return [words for words in lines if "fenced" not in words]
+
+
+def test_each_configuration_is_a_row_under_the_title_of_its_scenario() -> None:
     crashes = [configure("crash", "A", failover(S)), configure("crash", "B", failover(3 * S))]
-    pauses = [configure("pause", "A", LATE), configure("pause", "B", SPLIT)]
+    pauses = [configure("pause", "A", LATE), configure("pause", "B", failover(S))]
     for summary in (*crashes, *pauses):
         summary.title = f"A {summary.scenario}"
     comparison = Comparison([*crashes, *pauses])
 
     assert [row[:2] for row in main_table(comparison).rows] == [
-        ["crash: A crash", "A"],
-        ["crash: A crash", "B"],
-        ["pause: A pause", "A"],
-        ["pause: A pause", "B"],
+        ["A crash", "A"],
+        ["A crash", "B"],
+        ["A pause", "A"],
+        ["A pause", "B"],
     ]
-    assert read_column(comparison, "median election time")[:2] == ["1.0 s", "3.0 s"]
-    assert read_column(comparison, "fencing rejected a write") == ["0/1", "0/1", "1/1", "0/1"]
+    assert read_column(comparison, "election time")[:2] == ["1.0 s", "3.0 s"]
+    assert read_column(comparison, "stale write rejected") == ["0/1", "0/1", "1/1", "0/1"]
+
+
+@pytest.mark.parametrize(
+    ("title", "failover_ns"),
+    [("A crash", S), ("Another crash", None)],
+    ids=["equal titles", "in the verdict"],
+)
+def test_a_heading_has_the_name_if_the_reader_needs_it(title: str, failover_ns: int | None) -> None:
+    first = configure("x", "A", failover(S))
+    second = configure("y", "A", failover(failover_ns))
+    first.title = "A crash"
+    second.title = title
+
+    assert [row[0] for row in main_table(Comparison([first, second])).rows] == ["x: A crash", f"y: {title}"]
 
 
 def test_split_brain_has_a_count_and_a_length_and_is_no_gain() -> None:
     comparison = Comparison([configure("x", "A", SPLIT, [], []), configure("x", "B", [], [], [])])
 
-    assert read_column(comparison, "runs with split brain") == ["1/3", "0/3"]
-    assert read_column(comparison, "median split brain length") == ["3.0 s", "-"]
-    assert read_column(comparison, "mean availability") == ["100% *", "100%"]
+    assert read_column(comparison, "split brain") == ["1/3", "0/3"]
+    assert read_column(comparison, "median split brain") == ["3.0 s", ""]
+    assert read_column(comparison, "mean availability") == ["100%*", "100%"]
     assert "Includes time with two leaders" in str(comparison)
 
 
-def test_a_median_has_an_interval_and_a_mean_of_few_runs_a_range() -> None:
+def test_one_bad_run_shows_in_the_columns_for_the_worst_run() -> None:
+    runs = [failover(S), failover(S), failover(S), failover(5 * S)]
+    comparison = Comparison([configure("x", label, *runs) for label in "AB"])
+    titles = ("median election time", "worst election time", "mean downtime", "worst downtime")
+
+    assert [read_column(comparison, title)[0] for title in titles] == ["1.0 s", "5.0 s", "2.0 s", "5.0 s"]
+
+
+def test_percentages_have_the_decimals_of_the_worst_row_and_are_not_rounded_up_to_100() -> None:
+    """In nine seconds, downtimes of 0.18 s and 1 ms leave 98% and 99.989%."""
+    downtimes_ns = {"A": 18 * S // 100, "B": S // 1000}
+    comparison = Comparison([configure("x", name, failover(ns)) for name, ns in downtimes_ns.items()])
+
+    assert read_column(comparison, "availability") == ["98.0%", ">99.9%"]
+
+
+def test_verbose_adds_the_confidence_interval_of_a_median() -> None:
     """The second and the eighth of nine values enclose the median with a probability of 1 - 20/512."""
     runs = [failover(half_seconds * S // 2) for half_seconds in range(2, 11)]
     comparison = Comparison([configure("x", label, *runs) for label in "AB"])
 
-    assert read_column(comparison, "median election time (95% confidence interval)")[0] == "3.0 s (1.5-4.5)"
-    assert read_column(comparison, "mean availability (worst and best run)")[0] == (
-        f"{6 / 9:.0%} ({400 / 9:.0f}-{800 / 9:.0f})"
-    )
+    assert "median election time 3.0 s 1.5 s 4.5 s" in " ".join(render(comparison, 80, verbose=True).split())
+    assert "1.5 s" not in render(comparison, 80)
 
 
 BLOCKED = [*failover(None), *crash(4 * S, "n3"), Started(6 * S, "n3", 1), *elected(7 * S, "n2", 2)]
@@ -82,8 +120,8 @@ REELECTED = [*failover(None), Started(4 * S, "n1", 1), *elected(7 * S, "n1", 2)]
 @pytest.mark.parametrize(
     ("runs", "cell", "footnote"),
     [
-        ([BLOCKED], "3.0 s [a]", "made any election impossible"),
-        ([REELECTED, failover(3 * S)], "3.0 s [b]", "the same node became leader again"),
+        ([BLOCKED], "3.0 s†", "made any election impossible"),
+        ([REELECTED, failover(3 * S)], "3.0 s‡", "the same node became leader again"),
         ([REELECTED, failover(3 * S), failover(3 * S)], "3.0 s", None),
     ],
 )
@@ -93,12 +131,12 @@ def test_an_election_time_that_is_no_plain_failover_has_a_footnote(
     comparison = Comparison([summary_of(runs.__getitem__, len(runs), label) for label in "AB"])
     tables = [block for block in comparison.as_dict()["text"]["figures"] if "rows" in block]
 
-    assert read_column(comparison, "median election time") == [cell, cell]
+    assert [row[1] for row in main_table(comparison).rows] == [cell, cell]
     if footnote is None:
         assert len(tables) == 1
     else:
         ((mark, meaning),) = tables[1]["rows"]
-        assert (mark, footnote in meaning) == (cell[-3:], True)
+        assert (mark, footnote in meaning) == (cell[-1], True)
 
 
 @pytest.mark.slow
@@ -132,16 +170,31 @@ def test_the_table_the_frame_and_the_plot_show_the_same_statistics() -> None:
     assert read_column(comparison, "mean availability")[0].startswith(f"{availability:.0%}")
 
 
-def test_a_narrow_terminal_continues_in_a_second_table_with_the_same_rows() -> None:
+def test_a_narrow_terminal_leaves_out_the_least_important_columns_first() -> None:
+    comparison = Comparison([configure("x", "A", LATE, SPLIT, failover(4 * S)), configure("x", "B", [])])
+    titles = ["median split brain", "worst election time", "mean downtime", "worst downtime"]
+    cells = [read_column(comparison, title)[0].split()[0] for title in titles]
+    assert cells == ["3.0", "4.0", "1.7", "4.0"]
+
+    seen = []
+    for width in range(100, 30, -1):
+        rows = find_rows(render(comparison, width), "A")
+        shown = [word for word in rows[0] if word in cells]
+        if len(rows) == 1 and shown not in seen:
+            seen.append(shown)
+
+    assert seen == [["4.0", "3.0", "1.7", "4.0"], ["4.0", "1.7", "4.0"], ["1.7", "4.0"], ["4.0"], []]
+
+
+@pytest.mark.parametrize(("width", "verbose"), [(30, False), (50, True)])
+def test_a_second_table_continues_the_rows_if_nothing_may_be_left_out(width: int, verbose: bool) -> None:
     comparison = Comparison([configure("x", "A", LATE), configure("x", "B", SPLIT)])
-    screen = terminal.render(comparison._answer(), terminal.OutputCapabilities(width=50))
+    screen = render(comparison, width, verbose)
 
     for protocol, *cells in main_table(comparison).rows:
-        first, second = (
-            line.split()[1:] for line in screen.splitlines() if line.startswith(f"  {protocol} ")
-        )
-        assert first + second == " ".join(cells).split()
-    assert max(map(len, screen.splitlines())) <= 50
+        parts = find_rows(screen, protocol)
+        assert len(parts) > 1
+        assert list(chain(*parts)) == " ".join(cells).split()
 
 
 def test_scenarios_with_their_own_protocols_leave_no_gaps() -> None:

@@ -9,7 +9,7 @@ import pytest
 import leadersim
 from analysis.measures.outage_reasons import OutageReason
 from protocols.api import SECOND
-from tests.support.answers import figures_of
+from tests.support.answers import main_table
 from tests.support.runs import run_without_warm_up
 
 RAFT = {"name": "raft", "nodes": 3}
@@ -78,7 +78,7 @@ def test_a_reason_lasts_as_long_as_its_fault(
 
     assert (outage.reason, outage.reason_downtime_ns) == (reason, 6 * SECOND)
     assert outage.downtime_ns >= outage.reason_downtime_ns
-    assert any(line.startswith("nearly all") for line in figures_of(result._summary)["downtime"])
+    assert any(line.startswith("nearly all") for _, line in main_table(result._summary).rows)
 
 
 def test_a_lock_server_that_is_down_is_no_lost_quorum() -> None:

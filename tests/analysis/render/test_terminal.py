@@ -162,9 +162,9 @@ def test_a_terminal_without_unicode_gets_ascii() -> None:
         assert len(plain[0]) == len(drawn[0])
 
 
-def test_a_pipe_gets_no_lanes_and_whole_commands() -> None:
+def test_a_pipe_gets_whole_commands() -> None:
     command = "leadersim run a.yaml" + " --set protocol.nodes=3" * 9
-    answer = Answer(blocks=[Lanes(ten_seconds().metrics)], steps=[NextStep("replay", command=command)])
+    answer = Answer(steps=[NextStep("replay", command=command)])
 
     assert render(answer) == f"replay: {command}\n"
 

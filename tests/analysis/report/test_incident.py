@@ -140,7 +140,7 @@ def test_the_page_names_only_findings_that_exist() -> None:
     notes = [*incident._NOTES_ON_DOWNTIME, *incident._NOTES_ON_HARM]
 
     assert set(incident._HARMS) <= catalogue().keys()
-    assert {catalogue()[code].severity for code in notes} == {Severity.NOTE}
+    assert {catalogue()[code].severity for code in notes} <= {Severity.NOTE, Severity.DETAIL}
 
 
 def test_repeated_harm_does_not_crowd_out_its_faults() -> None:

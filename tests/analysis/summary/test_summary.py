@@ -63,8 +63,7 @@ def test_one_run_names_the_cause_the_duration_and_the_period() -> None:
     assert figures_of(run._summary) == {
         "election time": ["0.90 s"],
         "split brain": ["none"],
-        "downtime": [f"{format_seconds(0.9)} of {format_seconds(9)} (availability {format_percent(0.9)})"],
-        "writes": ["not checked, since no workload writes"],
+        "availability": [f"{format_percent(0.9)} (down for {format_seconds(0.9)} of {format_seconds(9)})"],
     }
     assert (event.at_ns, event.what) == (4 * S, run.metrics.facts.faults[0].start.event)
     assert event.effects == (f"downtime {format_seconds(0.9)}", "n2 leads")
@@ -75,7 +74,9 @@ def test_an_unrecovered_outage_is_never_a_duration() -> None:
     summary = ten_seconds(*failover(None))._summary
 
     assert "not-recovered" in serious_codes(summary)
-    assert [label for label, lines in figures_of(summary).items() if "6.0 s" in str(lines)] == ["downtime"]
+    assert [label for label, lines in figures_of(summary).items() if "6.0 s" in str(lines)] == [
+        "availability"
+    ]
     assert finding_of(summary, "not-recovered").fields["duration"] == 6
     assert summary.mean("failover_time") is None
 
@@ -115,7 +116,7 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
 @pytest.mark.parametrize(
     ("happened", "reason"),
     [
-        (SPLIT, "because the store checks fencing tokens"),
+        (SPLIT, "because the store is fenced"),
         ([AnomalyTotal(10 * S, "jobs_run_twice", 2)], "which the scenario does not forbid"),
     ],
 )
@@ -143,7 +144,7 @@ def test_a_stale_raft_leader_is_not_split_brain() -> None:
 
     assert (summary.status, summary.runs_with("split_brain_incidents")) == ("pass", 0)
     assert figures_of(summary)["split brain"] == [
-        f"none; a replaced leader did not step down for {format_seconds(3)}, but could not commit"
+        "none; a replaced leader did not step down, but could not commit"
     ]
 
 
@@ -207,8 +208,8 @@ def test_the_share_of_split_brain_is_shown_wherever_split_brain_occurred() -> No
     """Of the 9 s since the first leader, none runs from 2 s to 4 s, and two do from 5 s to 7 s."""
     shares = f"several leaders for {2 / 9:.0%} of the time"
 
-    assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True)._summary)["downtime"]
-    assert len(figures_of(ten_seconds(*SPLIT)._summary)["downtime"]) == 1
+    assert shares in figures_of(ten_seconds(*SPLIT, resources=("r1",), fenced=True)._summary)["availability"]
+    assert len(figures_of(ten_seconds(*SPLIT)._summary)["availability"]) == 1
 
 
 def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
@@ -257,11 +258,11 @@ def test_several_elections_have_a_row_for_the_longest_of_each_run_and_one_for_al
         happened += elected(at_ns + duration_ns, "n1", term + 1)
     summary = summary_of(lambda seed: happened, 3)
 
-    assert [row[:4] for row in main_table(summary).rows[:2]] == [
+    assert [row[:4] for row in main_table(summary, verbose=True).rows[:2]] == [
         ["longest election of each run", "3/3", "2.0 s", "2.0 s"],
         ["all 9 elections together", "", "1.0 s", "2.0 s"],
     ]
-    assert figures_of(ten_seconds(*happened)._summary)["election time"] == [
+    assert figures_of(ten_seconds(*happened)._summary, verbose=True)["election time"] == [
         "2.0 s (the longest of 3 elections)",
         "the median of all 3 elections was 1.0 s",
     ]

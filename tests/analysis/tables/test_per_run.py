@@ -187,7 +187,7 @@ def test_events_merge_trace_events_and_details() -> None:
     violation = table[table["kind"] == "violated"].iloc[0]
     assert (violation["time"], pd.isna(violation["node"]), pd.isna(violation["term"])) == (26, True, True)
     assert violation["values"] == {
-        "property": "fencing", "nodes": ("r",), "evidence": "x", "broken_assumption": "",
+        "property": "fencing", "nodes": ("r",), "evidence": "x", "broken_assumption": "", "excuses": (),
     }  # fmt: skip
 
 

@@ -34,15 +34,49 @@ def list_notes(result: leadersim.Result) -> list[leadersim.Finding]:
     return [finding for finding in result.findings if finding.code == "violation-excused"]
 
 
+def read_verdict(result: leadersim.Result | leadersim.Sweep) -> str:
+    return " ".join(str(result).partition("PASSED")[2].split())
+
+
 def test_a_pass_names_the_excuse_and_what_makes_the_violation_count() -> None:
     result = leadersim.run(build(PARTITION, HARMLESS_PAUSE))
     (note,) = list_notes(result)
 
     assert result.status == "pass"
     assert not note.is_serious
-    assert result.violations[0].broken_assumption in " ".join(str(result).split())
+    assert "was paused for 1 ms, and example-lease assumes no pauses" in read_verdict(result)
+    assert "exclusive_leadership" not in str(result)
     assert "must_tolerate" in note.text
     assert leadersim.run(build(PARTITION, HARMLESS_PAUSE, must_tolerate={"pause": "1ms"})).status == "fail"
+
+
+def test_a_pause_across_the_election_does_not_hide_the_bug() -> None:
+    """The holder resumes after its lease has expired, and leads on only because of its bug."""
+    pause = {"at": "7s", "pause": "leader", "for": "2500ms"}
+
+    assert "was paused for 2.5 s" in read_verdict(leadersim.run(build(PARTITION, pause)))
+
+
+def test_the_verdict_gives_the_whole_pause_of_the_old_leader_and_uses_the_names_of_the_scenario() -> None:
+    """A follower had a longer pause before, which cannot have made the leader late."""
+    earlier = {"at": "0s", "pause": "a follower", "for": "11s"}
+    pause = {"at": "12s", "pause": "leader", "for": "9s"}
+    names = {"n1": "a1", "n2": "a2", "n3": "a3"}
+    result = leadersim.run(build(earlier, pause, names=names) | {"duration": "25s"})
+    old, new = result.violations[0].nodes
+
+    assert old in names.values()
+    assert f"{old} had not stepped down when {new} took over." in read_verdict(result)
+    assert f"because {old} was paused for 9.0 s," in read_verdict(result)
+    assert "Nothing unsafe" not in read_verdict(result)
+
+
+def test_a_comparison_names_every_broken_assumption_once() -> None:
+    slow_clock = {"at": "1s", "drift": "-50%", "node": "leader"}
+    scenarios = [build(PARTITION, HARMLESS_PAUSE, name="pause"), build(slow_clock, PARTITION, name="drift")]
+    verdict = read_verdict(leadersim.sweep(scenarios, seeds=2, jobs=1))
+
+    assert verdict.count("Where a pause or clock drift broke the protocol's assumptions") == 1
 
 
 def test_the_note_is_left_out_only_if_the_run_fails_for_the_same_violation() -> None:

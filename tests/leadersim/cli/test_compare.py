@@ -116,17 +116,15 @@ def test_the_screen_says_how_each_protocol_is_set_up() -> None:
     scenario = WARM | {"duration": "1s", "workload": "database-primary"}
     screen = " ".join(str(compare(scenario, ["raft", "lease"], seeds=1, jobs=1)).split())
 
-    assert (
-        "raft writes to its own log, needs 2 of 3 nodes and picks a random timeout from 4s to 8s." in screen
-    )
-    assert "fenced store and needs its one server." in screen
+    assert "raft random, 4s to 8s 2 of 3 nodes its own log" in screen
+    assert "lease ttl 4s its one server an unfenced store" in screen
 
 
 def test_a_random_timeout_is_named_when_the_timeout_is_varied() -> None:
     scenario = WARM | {"duration": "1s"}
     varied = compare(scenario, ["raft", "lease"], vary={"timeout": ["1s", "3s"]}, seeds=1, jobs=1)
 
-    assert "picks a random timeout from a range, such as 1s to 2s." in " ".join(str(varied).split())
+    assert "varies, such as random, 1s to 2s" in " ".join(str(varied).split())
 
 
 @pytest.mark.parametrize(("settings", "is_named"), [({"timeout": "3s"}, True), ({}, False)])
@@ -136,18 +134,8 @@ def test_a_comparison_says_that_the_timeout_has_changed_the_tick(
     scenario = {"duration": "1s", "protocol": {"name": "lease", **settings}}
     screen = " ".join(str(compare(scenario, ["lease", "zookeeper"], seeds=1, jobs=1)).split())
 
-    assert ("has a tick of 200ms instead of the default 2s." in screen) == is_named
-    assert ("the tick" in screen) == is_named
-
-
-@pytest.mark.slow
-@pytest.mark.parametrize(("rival", "is_close"), [("zookeeper", True), ("raft", False)])
-def test_a_comparison_warns_if_its_election_times_may_differ_by_chance(rival: str, is_close: bool) -> None:
-    """The lease and ZooKeeper both need 2.7 to 4.3 s, and Raft here needs more than 5.5 s."""
-    slow_raft = {"name": "raft", "election_timeout": ["6s", "7s"]}
-    protocols = ["lease", rival if is_close else slow_raft]
-
-    assert ("by chance" in str(compare("crashed-leader", protocols, seeds=6, jobs=1))) == is_close
+    assert ("tick 200ms (default 2s)" in screen) == is_named
+    assert ("(default" in screen) == is_named
 
 
 def test_rejected_writes_are_counted_apart_from_split_brain() -> None:
@@ -157,8 +145,8 @@ def test_rejected_writes_are_counted_apart_from_split_brain() -> None:
     scenario = WARM | {"workload": workload, "faults": [pause]}
     screen = " ".join(str(compare(scenario, ["lease", "zookeeper"], seeds=1, jobs=1)).split())
 
-    assert "PASSED The runs pass because the store checks fencing tokens" in screen
-    assert "(split brain) in 1 run. Fencing rejected a write in 2 runs." in screen
+    assert "Split brain occurred in 1 run, and is allowed only because the store is fenced." in screen
+    assert "Fencing rejected a former leader's write in 2 runs." in screen
 
 
 def test_a_warm_up_is_suggested_only_to_a_scenario_without_one() -> None:

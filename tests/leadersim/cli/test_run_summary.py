@@ -38,21 +38,20 @@ def squeezed(lines: list[str]) -> list[str]:
     return [" ".join(line.split()) for line in lines]
 
 
-def test_results_come_first_and_lanes_only_on_a_terminal() -> None:
-    """n1 crashed at 5 s and n2 led from 7 s; what is piped has no picture."""
+def test_one_run_shows_its_timeline_its_events_and_then_its_results_even_in_a_pipe() -> None:
+    """n1 crashed at 5 s and n2 led from 7 s."""
     run = result(injected_crash(), expect=(NO_VIOLATION,))
-    lines, watched = shown(run, verbose=False), shown(run, OutputCapabilities(watched=True), verbose=False)
+    lines = squeezed(shown(run, verbose=False))
+    event = lines.index("5.0 s n1 crashed downtime 2.0 s; n2 leads")
 
-    assert squeezed(lines[3:6]) == [
-        "downtime 2.0 s of 8.0 s (availability 75%)",
+    assert [line[:2] for line in lines[:event] if line.startswith(NODES)] == list(NODES)
+    assert lines[event + 2 : event + 5] == [
         "election time 2.0 s",
         "split brain none",
+        "availability 75% (down for 2.0 s of 8.0 s)",
     ]
-    assert "5.0 s n1 crashed downtime 2.0 s; n2 leads" in squeezed(lines)
-    assert any(line.startswith("PASSED") for line in lines[-4:])
+    assert lines[-2].startswith("PASSED")
     assert "--seeds 100" in lines[-1]
-    assert [line[:2] for line in watched if line.startswith(NODES)] == list(NODES)
-    assert not [line for line in lines if line.startswith(NODES)]
 
 
 def test_lanes_fill_the_width_and_fit_into_it() -> None:

@@ -70,7 +70,7 @@ def test_lost_writes_are_not_called_failed() -> None:
     """Lost writes were confirmed at once, and count as failed requests only because they were lost later."""
     found = summary({"partition": [["n1"], ["others"]]})
 
-    assert "failed, were lost or took" in " ".join(figures_of(found)["writes"])
+    assert "failed, were lost or took" in " ".join(figures_of(found, verbose=True)["writes"])
 
 
 def test_a_comparison_says_whose_replication_can_lose_writes() -> None:

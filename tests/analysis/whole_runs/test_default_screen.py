@@ -1,0 +1,85 @@
+"""What the default screen says about real runs, and what it leaves to `--verbose`."""
+
+from __future__ import annotations
+
+import pytest
+
+import leadersim
+from analysis.render import terminal
+from tests.support.runs import make_scenario
+
+DRIFT = "comparison/partitioned-with-drift"
+
+
+def read_words(result: leadersim.Result | leadersim.Sweep, verbose: bool = False) -> str:
+    return " ".join(terminal.render(result._answer(verbose)).split())
+
+
+def test_the_heading_has_the_title_and_each_override() -> None:
+    result = leadersim.run(DRIFT, protocol="lease", overrides={"timeout": "2s"})
+
+    assert read_words(result).startswith(f"{leadersim.load(DRIFT).title} with timeout=2s lease,")
+    assert "broken clock" not in read_words(result)
+    assert "broken clock" in read_words(result, verbose=True)
+
+
+def test_the_name_replaces_the_title_and_the_description_if_a_fault_is_overridden() -> None:
+    result = leadersim.run(DRIFT, protocol="lease", overrides={"faults.1.drift": "-0.01%"})
+
+    assert read_words(result).startswith("partitioned-with-drift with faults.1.drift=-0.01% lease,")
+    assert "half speed" not in read_words(result, verbose=True)
+
+
+def test_the_name_replaces_the_title_if_a_fault_is_varied() -> None:
+    sweep = leadersim.sweep(DRIFT, vary={"faults.1.drift": ["-1%", "-2%"]}, seeds=1, jobs=1)
+
+    assert str(sweep).splitlines()[0] == "partitioned-with-drift"
+    assert "faults.1.drift=" not in str(sweep)
+
+
+def test_a_scenario_from_python_has_no_overrides() -> None:
+    result = leadersim.run(make_scenario("raft", "2s"))
+
+    assert "duration=" not in str(result)
+
+
+def test_only_verbose_says_by_how_much_jobs_were_late() -> None:
+    jobs = {"name": "job-scheduler", "fenced": True}
+    crash = {"at": "10s", "crash": "leader"}
+    result = leadersim.run(make_scenario({"name": "lease", "timeout": "15s"}, "60s", crash, workload=jobs))
+
+    assert "late jobs:" in read_words(result)
+    assert "late, by up to" not in read_words(result)
+    assert "late, by up to" in read_words(result, verbose=True)
+
+
+def test_the_verdict_of_a_comparison_names_the_problem_of_the_workload() -> None:
+    """The leader is nearly always in the middle of a job when it is paused."""
+    jobs = {"name": "job-scheduler", "interval": "1s", "work": "900ms"}
+    pause = {"at": "5500ms", "pause": "leader", "for": "10s"}
+    scenario = make_scenario("lease", "20s", pause, workload=jobs)
+    sweep = leadersim.sweep(scenario, vary={"timeout": ["2s", "3s"]}, seeds=2, jobs=1)
+
+    assert "duplicate jobs" in read_words(sweep).partition("FAILED The")[2]
+
+
+@pytest.mark.parametrize(
+    ("groups", "is_advised"), [(["s1", "s2", "s3"], False), (["leader", "others"], True)]
+)
+def test_isolating_the_leader_is_advised_only_if_it_was_partitioned(
+    groups: list[str], is_advised: bool
+) -> None:
+    partition = {"at": "5s", "partition": groups, "for": "10s"}
+    result = leadersim.run(make_scenario({"name": "zookeeper", "timeout": "10s"}, "30s", partition))
+
+    assert ("use `isolate`" in read_words(result, verbose=True)) == is_advised
+
+
+def test_a_comparison_counts_the_runs_that_fail_an_expectation() -> None:
+    crash = {"at": "2s", "crash": "leader"}
+    scenario = make_scenario("lease", "12s", crash, expect={"election_time": "< 2s"})
+    sweep = leadersim.sweep(scenario, vary={"timeout": ["1s", "4s"]}, seeds=3, jobs=1)
+    table = sweep.as_dict()["text"]["figures"][0]
+
+    assert table["columns"][-1] == "runs that fail election_time < 2s"
+    assert [row[-1] for row in table["rows"]] == ["0/3", "3/3"]
