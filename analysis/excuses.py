@@ -7,7 +7,6 @@ a pause of 1 ms can hide a real bug. A reader who is told how long the pause was
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
-from operator import attrgetter
 
 from analysis.checks import CheckResult, fails_because_of, fails_by_default
 from analysis.formatting import format_duration, format_value
@@ -15,10 +14,8 @@ from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.render.finding import EXCUSED, Finding
 from sim.trace.records import BrokenAssumption, Paused, Violated
-from sim.trace.wording import join_words
 
-OVERLAP = "exclusive_leadership"
-"""The property that a leader violates by stepping down late."""
+_NOUNS = {"exclusive_leadership": "stepping down late", "stale_write": "a stale write"}
 _CAUSES = {
     "clock_rate": "clock drift",
     "clock_error": "a clock error",
@@ -37,23 +34,28 @@ def find_excused_violations(facts: Facts, checks: Sequence[CheckResult]) -> Iter
         if not fails_by_default(violation) and not fails_because_of(checks, violation.property):
             first_by_property.setdefault(violation.property, violation)
 
-    for excuse, alike in group_by(first_by_property.values(), attrgetter("broken_assumption")).items():
-        first = alike[0]
+    by_reason = group_by(first_by_property.values(), lambda violation: _describe_excuses(violation, facts))
+    for because, alike in by_reason.items():
         fields = {
             "properties": [violation.property for violation in alike],
-            "excuse": excuse,
-            "causes": sorted({_CAUSES[broken.key] for broken in first.excuses}),
-            "what": join_words([_describe_violation(violation) for violation in alike]),
-            "because": _describe_excuses(first, facts),
+            "excuse": alike[0].broken_assumption,
+            "causes": sorted({_CAUSES[broken.key] for broken in alike[0].excuses}),
+            "what": ", and ".join(map(_describe_violation, alike)),
+            "because": because,
         }
         yield Finding(EXCUSED, fields)
 
 
+def name_violation(property: str) -> str:
+    """Return what a sentence calls a violation of a property, such as "stepping down late"."""
+    return _NOUNS.get(property, f"a violation of {property}")
+
+
 def _describe_violation(violation: Violated) -> str:
-    if violation.property == OVERLAP:
+    if violation.property == "exclusive_leadership":
         old, new = violation.nodes
         return f"{old} had not stepped down when {new} took over"
-    return f"the property {violation.property} was violated"
+    return f"there was {name_violation(violation.property)}"
 
 
 def _describe_excuses(violation: Violated, facts: Facts) -> str:

@@ -99,7 +99,7 @@ def format_election_time(runs: Runs) -> str:
     if median is not None or not runs._read_values("period"):
         return format_observed(median)
     leaderless = list(runs._read_values("leaderships").values()).count(0)
-    return f"no leader in {leaderless:,}/{runs.runs:,}" if leaderless else "no failover"
+    return "no leader" if 2 * leaderless >= runs.runs else "no failover"
 
 
 def format_split_brain(runs: Runs) -> str:

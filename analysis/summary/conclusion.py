@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable, Iterator, Sequence
 from operator import itemgetter
 
-from analysis.excuses import OVERLAP
+from analysis.excuses import name_violation
 from analysis.findings import ANOMALY_CODES
 from analysis.formatting import format_count
 from analysis.grouping import group_by
@@ -80,8 +80,7 @@ def summarise_excuses(findings: Iterable[Finding]) -> Iterator[str]:
             causes += finding.fields["causes"]
     if not properties:
         return
-    subjects = ["stepping down late" if name == OVERLAP else f"a violation of {name}" for name in properties]
-    subject = join_words(list(dict.fromkeys(subjects)), "or")
+    subject = join_words([name_violation(name) for name in dict.fromkeys(properties)], "or")
     cause = join_words(list(dict.fromkeys(causes)), "or")
     yield f"Where {cause} broke the protocol's assumptions, {subject} is not counted as a bug."
 
