@@ -2,15 +2,13 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
 from statistics import fmean
 from typing import NamedTuple
 
-from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate
+from analysis.confidence import Estimate, proportion
 from analysis.formatting import format_time_share
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.distribution import Distribution, Observed, format_observed
-from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import count_runs_with_rejections, format_runs_with
 from analysis.summary.runs import Runs
 from analysis.summary.summary import Summary
@@ -22,7 +20,7 @@ class Spread(NamedTuple):
     typical: Observed
     lowest: float  # of any run
     highest: Observed
-    interval: tuple[float, float] | None = None  # what tables and plots show as its spread, if anything
+    interval: tuple[float, float] | None = None  # of 95% confidence, if there are enough runs
 
 
 def election_time(runs: Runs) -> Spread | None:
@@ -43,9 +41,8 @@ def is_same_leader_elected(runs: Runs) -> bool:
 
 
 def split_brain_time(runs: Runs) -> Spread | None:
-    """Return the median split brain of those runs that had any, or None if no run has finished."""
-    times = runs.distribution("split_brain_time", affected=True)
-    return _find_median(times) or per_run(runs, "split_brain_time")
+    """Return the median split brain of those runs that had any, or None if there are none."""
+    return _find_median(runs.distribution("split_brain_time", affected=True))
 
 
 def _find_median(times: Distribution) -> Spread | None:
@@ -57,40 +54,33 @@ def _find_median(times: Distribution) -> Spread | None:
 
 
 def per_run(runs: Runs, metric: str) -> Spread | None:
-    """Return the mean of a total per run, or None if no run measured it.
-
-    Its spread is the range, unless there are enough runs for a confidence interval.
-    """
+    """Return the mean of a total per run, or None if no run measured it."""
     values = runs._read_values(metric).values()
     is_censored = bool(runs.lower_bounds(metric))
     if not values:
         return None
     lowest = min(values)
     highest = max(values)
-    low, high = _get_interval(runs.mean(metric)) or (lowest, highest)
-    interval = max(low, lowest), min(high, highest)  # or an availability could exceed 100%
+    interval = _get_interval(runs.mean(metric))
+    if interval is not None:
+        low, high = interval
+        interval = max(low, lowest), min(high, highest)  # or an availability could exceed 100%
     return Spread(Observed(fmean(values), is_censored), lowest, Observed(highest, is_censored), interval)
 
 
-def measure_service_in_split_brain(runs: Runs) -> float:
-    """Return the part of the mean availability that was spent in split brain, as a fraction of the time."""
-    return fmean(runs._read_values("served_in_split_brain").values() or [0])
+def probability(runs: Runs, metric: str) -> Spread | None:
+    """Return the fraction of runs in which a metric was above zero, or None if no run measured it."""
+    count = runs.runs_with(metric)
+    if count is None:
+        return None
+    estimate = proportion(count, runs.distribution(metric).runs)
+    return Spread(Observed(estimate.value), 0, Observed(1), _get_interval(estimate))
 
 
 def _get_interval(estimate: Estimate | None) -> tuple[float, float] | None:
     if estimate is None or estimate.low is None or estimate.high is None:
         return None
     return estimate.low, estimate.high
-
-
-def describe_spreads(summaries: Sequence[Runs]) -> str:
-    """Return what the `interval` of the spreads of these configurations is."""
-    if all(len(runs._read_values("availability")) >= FEWEST_FOR_A_MEAN for runs in summaries):
-        return "95% confidence intervals"
-    medians = [measure(runs) for runs in summaries for measure in (election_time, split_brain_time)]
-    if not any(median and median.typical.value and median.interval for median in medians):
-        return "the worst and the best run for each mean"
-    return "95% confidence intervals of medians, and for means the range of the runs"
 
 
 def format_election_time(runs: Runs) -> str:
@@ -100,12 +90,6 @@ def format_election_time(runs: Runs) -> str:
         return format_observed(median)
     leaderless = list(runs._read_values("leaderships").values()).count(0)
     return "no leader" if 2 * leaderless >= runs.runs else "no failover"
-
-
-def format_split_brain(runs: Runs) -> str:
-    """Return in how many runs there was split brain, and its median length in those."""
-    count = format_runs_with("split_brain_time", runs)
-    return f"{count}, {format_split_brain_length(runs)}" if runs.runs_with("split_brain_time") else count
 
 
 def format_split_brain_length(runs: Runs) -> str:
@@ -139,11 +123,6 @@ def format_rejections(runs: Runs) -> str:
     return format_runs_with("rejected_writes", runs)
 
 
-def warnings_of(summary: Summary) -> dict[str, str]:
-    """Return the titles of a configuration's serious findings, by code. A limit of the model is none."""
-    return {f.code: f.title for f in summary.findings if f.is_serious and f.code != MODEL_LIMIT}
-
-
 def results_of(summary: Summary) -> Row:
     """Return the columns of `RESULTS` for a configuration. Unknown ones are absent."""
     row: Row = {
@@ -166,8 +145,6 @@ def results_of(summary: Summary) -> Row:
             row[f"{name}_min"] = spread.lowest
             for column, observed in ((name, spread.typical), (f"{name}_max", spread.highest)):
                 row[column + AT_LEAST if observed.censored else column] = observed.value
-            # The interval of a mean is only the range of the runs if there are too few of them.
-            has_confidence = name == "election_time" or _get_interval(summary.mean(name)) is not None
-            if spread.interval is not None and has_confidence:
+            if spread.interval is not None:
                 row[f"{name}_low"], row[f"{name}_high"] = spread.interval
     return row

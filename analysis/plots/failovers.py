@@ -17,6 +17,7 @@ from analysis.measures.distribution import Distribution, Observed
 from analysis.measures.election_time import TIMES
 from analysis.plots.captions import Captions, name_column
 from analysis.plots.style import (
+    LOG_RATIO,
     QUIET,
     annotate_row,
     apply_style,
@@ -40,9 +41,6 @@ from analysis.tables.per_run import Source, run_columns, sweeps
 from sim.errors import UserError
 
 # Failover times ----------------------------------------------------------------------------------
-
-LOG_RATIO = 30
-"""An axis of durations is logarithmic if the longest is this many times the shortest median."""
 
 
 @apply_style

@@ -53,15 +53,6 @@ class SettingAxis:
         padded = np.pad(shown, 1, "reflect", reflect_type="odd")
         return transform.inverted().transform((padded[:-1] + padded[1:]) / 2)
 
-    def widen(self, low: float, high: float, fraction: float) -> tuple[float, float]:
-        """Return an interval that is longer at each end by this fraction of the distance across all cells."""
-        transform = self._scale.get_transform()
-        first, last = transform.transform(self.edges[[0, -1]])
-        margin = fraction * (last - first)
-        shown = transform.transform(np.array([low, high])) + np.array([-margin, margin])
-        low, high = transform.inverted().transform(shown)
-        return low, high
-
     def apply(self, axis: Axis) -> None:
         """Set the scale, the ticks and the label of a matplotlib axis."""
         is_linear = isinstance(self._scale, LinearScale)

@@ -53,6 +53,8 @@ SOFT = 0.63
 QUIET = 0.36
 FAINT = 0.12
 WIDTH_EM = 54
+LOG_RATIO = 30
+"""An axis of durations is logarithmic if the longest is this many times a typical short one."""
 
 STYLE: Any = {
     # A user who chooses matplotlib's default value cannot be told from one who chose nothing. The font size
@@ -233,6 +235,12 @@ def grey(strength: float) -> str:
     return tint(matplotlib.rcParams["text.color"], strength)
 
 
+def darken(color: str) -> str:
+    """Return a colour that is nearer to that of text, so that even a light one can be read."""
+    red, green, blue = np.average([to_rgb(color), to_rgb(grey(INK))], axis=0, weights=[4, 1])
+    return to_hex((red, green, blue))
+
+
 def text_color_on(color: str) -> str:
     """Return black or white, whichever is easier to read on this colour."""
     red, green, blue = to_rgb(color)
@@ -304,6 +312,15 @@ def footnote(ax: Axes, sentences: Iterable[str]) -> Axes:
         note.set_color(grey(SOFT))
         wrap(note, _measure_width_px(ax))
     return ax
+
+
+def collect_handles(figure: Figure) -> dict[str, Artist]:
+    """Return one artist for each label in any axes of the figure."""
+    by_label: dict[str, Artist] = {}
+    for ax in figure.axes:
+        handles, labels = ax.get_legend_handles_labels()
+        by_label.update(zip(labels, handles, strict=True))
+    return by_label
 
 
 def legend_below(ax: Axes, handles: Sequence[Artist | Container]) -> None:

@@ -48,16 +48,15 @@ MAX_CURVES = 12
 MAX_EVENTS = 30
 
 
-def report(source: Source, comparison_svg: bytes | None = None, is_saved: bool = False) -> str:
+def report(source: Source, is_saved: bool = False) -> str:
     """Return the page that `leadersim.report` describes.
 
-    If the source is one comparison whose plot is already drawn, `comparison_svg` saves drawing it again.
     `is_saved` says that the results were read from files.
     """
     answers: list[Answer] = []
     for sweep in sweeps(source):
         if isinstance(sweep._summary, Comparison):
-            answer = _comparison(sweep, sweep._summary, comparison_svg)
+            answer = _comparison(sweep, sweep._summary)
         elif incident := of_only_run(sweep):
             answer = incident
         else:
@@ -107,7 +106,7 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
     return incident_page(picture, answer, details, analysis, command=run._command)
 
 
-def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answer:
+def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
     """Return the plot and the table, followed by a folded section for each row."""
     names = {summary: comparison.name(summary) for summary in sweep._summaries}
     worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
@@ -128,8 +127,7 @@ def _comparison(sweep: Sweep, comparison: Comparison, svg: bytes | None) -> Answ
         if described:
             blocks.insert(0, Section("The scenarios", [Table([Column(), Column()], list(described.items()))]))
     blocks.append(Section("Watch or replay a run of each configuration", rows))
-    # The plot has the whole headline, with the conditions.
-    plot = Plot(answer.title, svg or _render_svg(plots.comparison(sweep)))
+    plot = _plot(answer.title, plots.draw_comparison(sweep, has_title=False))
     return replace(answer, title=comparison._cases.title, picture=plot, subject=subject, blocks=blocks)
 
 

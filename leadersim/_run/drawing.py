@@ -11,11 +11,11 @@ if TYPE_CHECKING:
     from analysis.sweep import Sweep
 
 
-def draw(sweep: Sweep, path: Path | str | None, x: str | None) -> Axes:
-    """Draw the three results of a sweep, and save the figure if there is a path."""
+def draw(sweep: Sweep, path: Path | str | None, x: str | None, metric: str | None) -> Axes:
+    """Draw the results of a sweep, and save the figure if there is a path."""
     from analysis import plots  # imported late, since matplotlib takes long to load
 
-    ax = plots.comparison(sweep, x=x)
+    ax = plots.draw_comparison(sweep, x=x, metric=metric)
     if path is not None:
         plots.save(ax, path)
     return ax

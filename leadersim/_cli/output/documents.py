@@ -48,16 +48,14 @@ def check_out(out: Path) -> None:
         raise UserError(message)
 
 
-def write_document(
-    out: Path, sources: Sequence[Result | Sweep], comparison_svg: bytes | None = None, is_saved: bool = False
-) -> None:
+def write_document(out: Path, sources: Sequence[Result | Sweep], is_saved: bool = False) -> None:
     """Write the report on some results as a page or as Markdown. Of many runs, that has only the screen."""
     import_matplotlib()
     from analysis.report.page import note_saved, of_only_run, report
     from analysis.tables.per_run import sweeps
 
     if out.suffix.lower() == ".html":
-        write_text(out, report(sources, comparison_svg, is_saved))
+        write_text(out, report(sources, is_saved))
         return
     answers = []
     for source in sources:
@@ -68,15 +66,14 @@ def write_document(
     write_answers(out, answers)
 
 
-def write_plot(out: Path, kind: str, source: Any, **options: Any) -> bytes:
-    """Write the plot that has this name in `analysis.plots.KINDS`, and return the contents of the file."""
+def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
+    """Write the plot that has this name in `analysis.plots.KINDS`."""
     import_matplotlib()
     from analysis.plots import draw, save
 
     picture = BytesIO()
     save(draw(kind, source, **options), picture, kind=out.suffix.lower()[1:])
     write_atomically(out, lambda file: file.write(picture.getvalue()))
-    return picture.getvalue()
 
 
 def write_answers(out: Path, answers: Sequence[Answer]) -> None:

@@ -3,26 +3,19 @@
 from __future__ import annotations
 
 from collections.abc import Iterable
-from itertools import pairwise
 from typing import Any
 
 import numpy as np
 import pytest
-from matplotlib.axes import Axes
-from matplotlib.colors import to_hex
 
 import leadersim
-from analysis import plots
-from analysis.compare.cases import NOT_RUN, Cases
+from analysis.compare.cases import Cases
 from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
-from analysis.plots.style import ANOMALY
-from analysis.render import Finding
 from analysis.summary.figures import format_mean
 from analysis.summary.summary import Summary
 from analysis.summary.varied import VariedNumber
 from analysis.sweep import Sweep
-from sim.errors import UserError
 from sim.trace.records import Record
 from tests.support.answers import codes
 from tests.support.cli_fakes import S
@@ -53,10 +46,6 @@ def sweep() -> Sweep:
     return Sweep([*steady, at("Lease", 10, *[failover(S)] * 3), *unsafe])
 
 
-def drawn(ax: Axes, label: str) -> list[Any]:
-    return [np.asarray(line.get_ydata()).tolist() for line in ax.get_lines() if line.get_label() == label]
-
-
 def test_the_frame_has_a_row_for_each_configuration(sweep: Sweep) -> None:
     table: Any = sweep.configurations.set_index(["protocol", "network_latency"])
     steady, lease = table.loc[("Steady", 0.02)], table.loc[("Lease", 0.02)]
@@ -70,29 +59,6 @@ def test_the_frame_has_a_row_for_each_configuration(sweep: Sweep) -> None:
     assert (steady["availability"], steady["unsafe"]) == (pytest.approx(6 / 9), False)
     assert (lease["unsafe"], lease["split_brain_time_at_least"]) == (True, 2)
     assert np.isnan(lease["split_brain_time"])
-
-
-def test_the_plot_has_the_three_results_in_the_order_of_the_values(sweep: Sweep) -> None:
-    elections, split_brain, availability = plots.comparison(sweep).figure.axes
-
-    assert (elections.get_xlabel(), list(elections.get_xticks())) == ("latency", [0.01, 0.02, 0.03, 0.04])
-    assert drawn(elections, "Steady") == [[3, 3, 3, 3]]
-    assert drawn(split_brain, "Lease") == [[0, 2, 3, 4]]
-    assert [text.get_text() for text in split_brain.texts] == ["3/3", "↑"] * 3
-    assert drawn(availability, "unsafe") == [[1]] * 3
-
-
-def test_what_was_not_measured_is_a_gap_with_a_note_and_a_lower_bound_has_an_arrow() -> None:
-    ax = plots.comparison(Sweep([at("A", 10, []), at("A", 20, failover(S)), at("A", 30, failover(None))]))
-
-    np.testing.assert_array_equal(drawn(ax, "A"), [[np.nan, 1, 6]])
-    assert [(text.get_text(), getattr(text, "xy", None)) for text in ax.texts] == [("↑", (0.03, 6))]
-    assert any("latency=10ms" in text.get_text() for text in ax.figure.texts)
-
-
-def test_an_axis_that_was_not_varied_is_refused(sweep: Sweep) -> None:
-    with pytest.raises(UserError, match=LATENCY):
-        plots.comparison(sweep, x="latency")
 
 
 def test_the_conclusion_names_ranges_and_findings_are_not_repeated(sweep: Sweep) -> None:
@@ -113,22 +79,6 @@ def test_values_that_are_not_adjacent_are_no_range(sweep: Sweep) -> None:
         describe_configurations(some, everything, find_varied_dimensions(everything))
         == "latency=10ms, 30ms or 40ms"
     )
-
-
-@pytest.mark.parametrize("others", [[], rival(9)], ids=["safe", "unsafe"])
-def test_the_plot_says_which_figure_a_limit_of_the_model_affects(others: list[Record]) -> None:
-    limited = at("etcd", 1, [*failover(S), *others])
-    limited._notices = (Finding("model-limit", {"notice": "Elections are too rare."}),)
-    figure = plots.comparison(Sweep([limited, at("raft", 1, failover(S))])).figure
-
-    assert any("etcd: Elections are too rare." in " ".join(text.get_text().split()) for text in figure.texts)
-
-
-def test_a_configuration_that_did_not_pass_is_marked_in_every_panel() -> None:
-    """A leader that is lost for good is not unsafe."""
-    figure = plots.comparison(Sweep([at("A", 10, failover(S)), at("A", 20, failover(None))])).figure
-
-    assert [len(drawn(ax, "not passed")) for ax in figure.axes[1:]] == [1, 1]
 
 
 @pytest.mark.slow
@@ -160,41 +110,6 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     assert "Nothing unsafe" not in comparison._conclusion().text
 
 
-def test_the_availability_that_was_spent_in_split_brain_is_hatched() -> None:
-    """The rival leads in three of the nine seconds."""
-    availability = plots.comparison(Sweep([at("A", 10, rival(7))])).figure.axes[2]
-    bars = [(bar.get_width(), bool(bar.get_hatch())) for (bar,) in availability.containers]
-
-    assert bars == [(pytest.approx(2 / 3), False), (pytest.approx(1 / 3), True)]
-
-
-def test_the_bar_for_split_brain_is_red_whatever_the_protocol() -> None:
-    split_brain = plots.comparison(Sweep([at("A", 10, rival(7))])).figure.axes[1]
-    ((bar,),) = split_brain.containers
-
-    assert to_hex(bar.get_facecolor()) == ANOMALY
-
-
-def test_a_refused_combination_is_a_gap_in_the_table_and_in_the_plot() -> None:
-    fields = {"protocol": "B", "vary": {LATENCY: "10ms"}, "reason": "too fast"}
-    summaries = [at("B", 20, failover(S)), at("A", 10, failover(S)), at("A", 20, failover(S))]
-    sweep = Sweep(summaries, notices=[Finding("setting-refused", fields, place="B at 10ms")])
-    rows, ax = sweep._answer().as_dict()["text"]["figures"][0]["rows"], plots.comparison(sweep)
-
-    assert [row[:2] for row in rows if NOT_RUN in row] == [["latency=10ms", "B"]]
-    assert np.isnan(drawn(ax, "B")).sum() == 1
-    assert "B at 10ms" in " ".join(ax.figure.texts[-1].get_text().split())
-
-
-def test_a_caption_has_three_lines_and_admits_that_it_left_out_warnings() -> None:
-    summary = at("A", 10, failover(S))
-    summary._notices = tuple(Finding("model-limit", {"notice": f"Figure {n} is off."}) for n in range(20))
-    caption = plots.comparison(Sweep([summary])).figure.texts[-1].get_text()
-
-    assert len(caption.splitlines()) == 3
-    assert caption.endswith("warnings.")
-
-
 def test_a_headline_has_only_conditions_that_hold_or_whose_exceptions_are_stated() -> None:
     scenarios: Any = {
         Summary(scenario, protocol): {"protocol": {"timeout": timeout}, "network": {"latency": latency}}
@@ -203,8 +118,8 @@ def test_a_headline_has_only_conditions_that_hold_or_whose_exceptions_are_stated
     }
     cases = Cases(list(scenarios), scenarios, ())
 
-    assert "latency=2ms" in cases.headline
-    assert "timeout" not in cases.headline
+    assert "latency=2ms" in cases.conditions
+    assert "timeout" not in cases.conditions
     assert [case.settings for case in cases.each] == [[], [], ["latency=90ms"]]
 
 
@@ -243,14 +158,6 @@ def test_the_table_and_the_conclusion_say_that_a_leader_was_not_replaced() -> No
 def test_the_conclusion_says_how_little_few_runs_exclude() -> None:
     """Six runs all miss what happens in 39 % of the runs with a probability of 0.61 ** 6, which is 5 %."""
     assert "hits 39% of all runs" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
-
-
-@pytest.mark.parametrize("latencies", [(1, 100, 1000), (1, 125, 500, 1250)])
-def test_tick_labels_do_not_overlap(latencies: tuple[int, ...]) -> None:
-    ax = plots.comparison(Sweep([at("A", ms, failover(S)) for ms in latencies]))
-    boxes = [label.get_window_extent() for label in ax.get_xticklabels()]
-
-    assert not any(left.overlaps(right) for left, right in pairwise(boxes))
 
 
 def test_the_headings_name_no_interval_that_three_runs_cannot_give() -> None:

@@ -139,21 +139,6 @@ def test_an_election_time_that_is_no_plain_failover_has_a_footnote(
         assert (mark, footnote in meaning) == (cell[-1], True)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize(
-    ("run", "remark"),
-    [
-        (BLOCKED, "For A, the election time includes a wait"),
-        (REELECTED, "For A, the same node became leader"),
-    ],
-)
-def test_the_plot_also_says_which_election_time_is_no_plain_failover(run: list[Record], remark: str) -> None:
-    sweep = Sweep([configure("x", "A", run), configure("x", "B", failover(S))])
-    texts = [text.get_text() for text in plots.comparison(sweep).figure.texts]
-
-    assert remark in " ".join(" ".join(texts).split())
-
-
 def test_the_table_the_frame_and_the_plot_show_the_same_statistics() -> None:
     """The elections take 1, 1, 1 and 5 s. The fifth run has 3 s of split brain, and no downtime."""
     runs = [failover(S), failover(S), failover(S), failover(5 * S), SPLIT]
@@ -161,10 +146,10 @@ def test_the_table_the_frame_and_the_plot_show_the_same_statistics() -> None:
     comparison = Comparison(sweep._summaries)
     availability = 1 - 8 / 45
     in_frame = sweep.configurations[["election_time", "split_brain_median", "availability"]].iloc[0]
-    in_plot = [ax.texts[0].get_text() for ax in plots.comparison(sweep).figure.axes]
+    in_plot = [ax.patches[0].get_width() for ax in plots.comparison(sweep).figure.axes]  # type: ignore[attr-defined]
 
     assert in_frame.tolist() == pytest.approx([1, 3, availability])
-    assert in_plot == ["1.0 s", "1/5, 3.0 s", f"{availability:.0%}"]
+    assert in_plot == pytest.approx([1, 3, 8 / 5])
     assert read_column(comparison, "median election time")[0].startswith("1.0 s")
     assert read_column(comparison, "median split brain")[0] == "3.0 s"
     assert read_column(comparison, "mean availability")[0].startswith(f"{availability:.0%}")

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterable
 from io import BytesIO
-from itertools import combinations, product
+from itertools import product
 from typing import Any
 
 import matplotlib
@@ -25,6 +25,7 @@ from analysis.summary.summary import Summary
 from analysis.summary.varied import VariedNumber
 from analysis.sweep import Sweep
 from tests.support.cli_fakes import S
+from tests.support.figures import find_defects
 from tests.support.handmade_summaries import failover, summary_of
 
 
@@ -52,7 +53,8 @@ def read_cell(ax: Axes, x: float, y: float) -> Any:
 
 
 def list_data(ax: Axes) -> dict[str, list[float]]:
-    return {str(line.get_label()): np.ravel(line.get_xdata()).tolist() for line in ax.get_lines()}
+    lines: Any = ax.get_legend_handles_labels()[0]
+    return {line.get_label(): np.ravel(line.get_xdata()).tolist() for line in lines}
 
 
 # Coordinates -------------------------------------------------------------------------------------
@@ -61,7 +63,8 @@ def list_data(ax: Axes) -> dict[str, list[float]]:
 @pytest.mark.parametrize(("timeouts", "scale"), [([0.002, 0.004, 0.008], "linear"), ([0.01, 1, 100], "log")])
 def test_lines_that_coincide_stand_at_their_values_in_seconds(timeouts: list[float], scale: str) -> None:
     ax = plots.comparison(Sweep([point(label, timeout=value) for label in "AB" for value in timeouts]))
-    first, second = ax.get_lines()
+    lines: Any = ax.get_legend_handles_labels()[0]
+    first, second = lines
 
     assert (list_data(ax), ax.get_xscale()) == ({"A": timeouts, "B": timeouts}, scale)
     assert first.get_marker() != second.get_marker()
@@ -127,36 +130,6 @@ def draw(kind: str, sources: dict[str, Any]) -> Axes:
     if kind == "bars":
         return plots.comparison(sources[kind], x="protocol")
     return plots.draw(kind, sources[kind])
-
-
-def list_drawn_texts(figure: Figure) -> list[Text]:
-    """Save the figure as a user would, and return the texts that it shows."""
-    drawn = []
-    draw_text = Text.draw
-
-    def record(text: Text, renderer: Any) -> None:
-        if text.get_visible() and text.get_text().strip():
-            drawn.append(text)
-        draw_text(text, renderer)
-
-    with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(Text, "draw", record)
-        figure.savefig(BytesIO(), format="raw")
-    return list(dict.fromkeys(drawn))
-
-
-def find_defects(figure: Figure) -> list[str]:
-    """Return the texts that are cut off, or that overlap."""
-    boxes = {text: text.get_window_extent().padded(-1) for text in list_drawn_texts(figure)}
-    defects = []
-    for text, box in boxes.items():
-        if not all(figure.bbox.contains(x, y) for x, y in box.corners()):
-            defects.append(f"{text} is cut off")
-    for one, other in combinations(boxes, 2):
-        is_padded = one.get_text().startswith(" \n") or other.get_text().startswith(" \n")  # for a row's name
-        if boxes[one].overlaps(boxes[other]) and not is_padded:
-            defects.append(f"{one} overlaps {other}")
-    return defects
 
 
 @pytest.mark.slow

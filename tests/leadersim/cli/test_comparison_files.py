@@ -2,11 +2,12 @@
 
 from __future__ import annotations
 
+import re
+from base64 import b64decode
 from pathlib import Path
 from unittest.mock import patch
 
 import pytest
-from matplotlib.figure import Figure
 
 from leadersim._cli import status
 from sim.cluster.cluster import Cluster
@@ -37,12 +38,12 @@ def test_a_long_run_is_shown_from_an_excerpt(setting: str, tmp_path: Path) -> No
     assert count_simulations("--set", setting, "-o", str(tmp_path / "page.html")) == 1 + 2
 
 
-@pytest.mark.parametrize(("name", "drawings"), [("plot.svg", 1), ("plot.png", 2)])
-def test_the_page_reuses_the_plot_if_that_is_an_svg(name: str, drawings: int, tmp_path: Path) -> None:
-    alone, beside = tmp_path / "alone.html", tmp_path / "beside.html"
+def test_the_plot_has_a_title_in_its_own_file_but_not_on_the_page(tmp_path: Path) -> None:
+    page = tmp_path / "page.html"
+    plot = tmp_path / "plot.svg"
+    assert status([*COMPARE, "--set", "title=Zebra", "-o", str(page), "-o", str(plot)]) == 0
+    embedded = re.findall(r"image/svg\+xml;base64,([\w+/=]+)", page.read_text("utf-8"))
+    (table,) = [svg for svg in map(b64decode, embedded) if b"Each dot is a run" in svg]
 
-    with patch.object(Figure, "savefig", autospec=True, side_effect=Figure.savefig) as savefig:
-        assert status([*COMPARE, "-o", str(beside), "-o", str(tmp_path / name)]) == 0
-    assert savefig.call_count == drawings
-    assert status([*COMPARE, "-o", str(alone)]) == 0
-    assert beside.read_bytes() == alone.read_bytes()
+    assert b">Zebra<" in plot.read_bytes()
+    assert b">Zebra<" not in table

@@ -114,7 +114,7 @@ def test_labels_and_numbers_survive_saving_and_ranges_keep_their_order(tmp_path:
     pd.testing.assert_frame_equal(saved.configurations, made.configurations)
     assert saved.runs["protocol_election_timeout"].sort_values().unique().tolist() == ranges
     assert (set(files["protocol"]), set(files["network_latency"])) == ({"A", "B"}, {0.001})
-    assert saved.plot(x="protocol").get_yticklabels()[1].get_text() == "B"
+    assert "B" in [text.get_text() for text in saved.plot(x="protocol").figure.texts]
     assert (
         leadersim.compare(TOY, {"A": "raft", "B": Raft(nodes=5)}, resume=True, **options)._summary.runs == 4
     )

@@ -1,0 +1,235 @@
+"""The plot of a comparison: a table with bars, or curves against a varied setting."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator, Sequence
+from copy import copy
+
+from matplotlib.axes import Axes
+
+from analysis.checks import HARM_NOT_SIMULATED
+from analysis.compare.cases import Cases, Scenarios, describe_only_protocol, find_refusals, tabulate_protocols
+from analysis.compare.comparison import Comparison
+from analysis.compare.dimensions import Dimension, dimensions, join_dimensions
+from analysis.compare.three_results import is_election_blocked, is_same_leader_elected
+from analysis.formatting import format_count
+from analysis.grouping import group_by
+from analysis.plots.bar_table import draw_table
+from analysis.plots.curves import Lines, choose_panels, draw_curves
+from analysis.plots.style import apply_style, axes_or_new, placeholder, truncate
+from analysis.render.finding import MODEL_LIMIT
+from analysis.summary.figures import TABULATED
+from analysis.summary.summary import Summary
+from analysis.summary.varied import SETTINGS
+from analysis.sweep import Sweep, Variants
+from analysis.tables.per_run import Source, sweeps
+from sim.errors import UserError
+from sim.escaping import escape
+
+MAX_LINES = 12
+"""More lines than this cannot be told apart, so the default plot is then the table."""
+MAX_WARNINGS = 5
+
+
+def comparison(source: Source, *, x: str | None = None) -> Axes:
+    """Plot the election time, split brain and availability of each protocol.
+
+    If you did not vary a setting, the plot is the table that `print` shows, with a bar and one dot per run
+    beside each time. All bars have the same scale. Red means split brain or a stale write. Hatching marks the
+    time in which clients were served, but in split brain. An arrowhead replaces the dot of a run that ended
+    too early, so that its time is only a lower bound. The table shows at most 200 rows.
+
+    If you varied a setting, each protocol gets a line. The panels show the median election time, the mean
+    availability, and the probability of split brain. If there was any, another shows its median length in the
+    runs that had it. Each other problem that occurred, such as duplicate jobs, gets a panel with its
+    probability. Whiskers are 95% confidence intervals. They are exact binomial intervals for a probability,
+    and need 6 runs for a median and 100 for a mean. An arrow marks a lower bound, and an outline marks a
+    configuration that did not pass. A value that was not measured, or that the protocol refused, leaves a
+    gap.
+
+    Each combination of further settings and scenarios gets its own line too. If that makes more than 12
+    lines, you get the table instead, unless you pass `x`. If you passed `vary` a list of combinations in
+    which a second setting changes together with the first, the second setting is only named in the caption.
+
+    The coordinates have the units of `Sweep.configurations`, which are seconds and fractions, so `ax.plot`
+    can add a theoretical curve. A latency of 10 ms is at x = 0.01, and an availability of 90% at y = 0.9.
+    Geometrically spaced values, such as those from `numpy.geomspace`, get a logarithmic axis. Values that are
+    not single numbers, such as ranges, are not joined by a line. They are grouped around x = 0, 1, 2 and so
+    on, in their given order.
+
+    To draw a single panel, use `Sweep.plot` with `metric`.
+
+    Args:
+        source: A `Sweep`, a `Result`, the path of saved results, or a list of these.
+        x: The varied setting for the x axis, such as "network.latency". Pass "scenario" or "protocol" to get
+            the table. The default is the first setting that was varied.
+
+    Returns:
+        The axes of the first panel, which has the election times. Use the attribute `figure` to reach the
+        other panels.
+
+    Raises:
+        UserError: `x` is not one of the settings that the sweep varied, or the source is a DataFrame.
+        TraceError: A file is missing, corrupt or from another version.
+
+    Example:
+        >>> import leadersim
+        >>> sweep = leadersim.sweep("leader-crash-2s", seeds=2, vary={"network.latency": ["1ms", "10ms"]})
+        >>> ax = leadersim.plots.comparison(sweep)
+        >>> ax.get_xlabel(), ax.get_lines()[0].get_xdata().tolist()
+        ('latency', [0.001, 0.01])
+    """
+    return draw_comparison(source, x=x)
+
+
+@apply_style
+def draw_comparison(
+    source: Source, *, x: str | None = None, metric: str | None = None, has_title: bool = True
+) -> Axes:
+    """Draw `comparison`, or only its panel for `metric`. A page has a title of its own."""
+    loaded = sweeps(source)
+    scenarios = _gather_scenarios(loaded)
+    summaries = list(scenarios)
+    if not any(summary.runs for summary in summaries):
+        return placeholder(axes_or_new(None), "no runs")
+    notices = [notice for sweep in loaded for notice in sweep.notices]
+    compared = Comparison(summaries, notices, scenarios)
+    cases = compared._cases
+    title = truncate(escape(cases.title), 190) if has_title else ""
+    warnings = _list_warnings(loaded, compared)
+
+    across, others = _choose_x_axis(summaries, x)
+    lines, notes = _arrange_lines(summaries, across, others)
+    is_crowded = x is None and len(lines) > MAX_LINES
+    if metric is None and (is_crowded or not across.is_setting):
+        return draw_table(cases, title, warnings)
+
+    panels = choose_panels(summaries, metric)
+    if metric in (None, "election_time"):
+        notes += _qualify_elections(compared)
+    if metric is None:
+        notes = [*_describe_curves(cases), *notes]
+    else:  # a paper has its own caption, which needs only what would otherwise mislead
+        title = ""
+    return draw_curves(panels, across, lines, title, "\n".join(map(escape, [*notes, *warnings])))
+
+
+def _gather_scenarios(loaded: Sequence[Sweep]) -> Scenarios:
+    """Return the configurations of all sweeps. Those that would have the same name are told apart."""
+    variants = Variants()
+    numbers = [pair for sweep in loaded for pair in variants.of_sweep(sweep).items()]
+    values = {summary: written for sweep in loaded for summary, written in sweep._scenarios.items()}
+    labels = variants.labels()
+    scenarios = {}
+    for original, number in numbers:
+        summary = copy(original)
+        scenarios[summary] = values.get(original, {})
+        if variants.are_needed:
+            summary.varied = {**summary.varied, SETTINGS: labels[number]}
+    return scenarios
+
+
+# The lines ---------------------------------------------------------------------------------------
+
+
+def _choose_x_axis(summaries: Sequence[Summary], x: str | None) -> tuple[Dimension, list[Dimension]]:
+    """Return what varies along the x axis, and whatever else varies."""
+    scenario, protocol, *settings = dimensions(summaries)
+    by_path = {dimension.path: dimension for dimension in (*settings, scenario, protocol)}
+    varied = [dimension for dimension in by_path.values() if len(dimension.values) > 1]
+    if x is None:
+        across = next(iter(varied), protocol)
+    elif x in list(by_path):
+        across = by_path[x]
+    else:
+        raise UserError(f"x: {x!r} was not varied; choose from {', '.join(by_path)}")
+    return across, [dimension for dimension in varied if dimension is not across]
+
+
+def _arrange_lines(
+    summaries: Sequence[Summary], across: Dimension, others: Sequence[Dimension]
+) -> tuple[Lines, list[str]]:
+    """Return a line for each combination of `others`, and a note on each setting that gets no lines."""
+    # In a list of points, the heartbeat interval may always be half the timeout. If it had lines of its own,
+    # each of them would show a single point.
+    by: list[Dimension] = []
+    notes = []
+    for dimension in others:
+        leading = [other for other in (across, *by) if _changes_with(dimension, other)]
+        if leading:
+            notes.append(f"The points differ in {dimension.name} as well as in {leading[0].name}.")
+        else:
+            by.append(dimension)
+    by.sort(key=lambda dimension: dimension.is_setting)
+
+    # A protocol that refused a value leaves a gap there. A point that is not in the sweep leaves none.
+    has_gaps = not any(dimension.is_setting for dimension in by)
+    planned = across.values if has_gaps else []
+    lines: dict[str, dict[str, Summary | None]] = {}
+    for summary in summaries:
+        label = join_dimensions([(each, each.label(each.text_of[summary])) for each in by])
+        line = lines.setdefault(label or summary.protocol, dict.fromkeys(planned))
+        line[across.text_of[summary]] = summary
+    return lines, notes
+
+
+def _changes_with(dimension: Dimension, other: Dimension) -> bool:
+    """Return whether both are named settings, and the value of `other` decides that of `dimension`."""
+    pairs = {(text, dimension.text_of[summary]) for summary, text in other.text_of.items()}
+    return bool(dimension.name and other.name) and len(pairs) == len(other.values)
+
+
+# The caption -------------------------------------------------------------------------------------
+
+
+def _describe_curves(cases: Cases) -> Iterator[str]:
+    yield f"{cases.conditions_of_curves}. Whiskers are 95% confidence intervals, if there are enough runs."
+    if protocols := tabulate_protocols(cases):
+        yield "; ".join(": ".join(row[:2]) for row in protocols.rows)  # each with its timeout
+    else:
+        yield f"Protocol: {describe_only_protocol(cases)}"
+
+
+def _list_warnings(loaded: Sequence[Sweep], compared: Comparison) -> list[str]:
+    """Return what the plot does not show and its reader must know, since a plot is passed on by itself."""
+    warnings = [sweep._missing_runs.text for sweep in loaded if sweep.unfinished]
+    if errors := sum(summary._has_finished.count(False) for summary in compared.summaries):
+        total = format_count(compared.runs, "run")
+        warnings.append(f"The plot leaves out {errors:,} of {total}, which ended with an error.")
+    if refusals := find_refusals(compared._notices):
+        places = ", ".join(refusal.place for refusal in refusals)
+        warnings.append(truncate(f"Not run, because the protocol rejects the settings: {places}.", 300))
+
+    by_remark: dict[str, list[Summary]] = {}
+    for summary in compared.summaries:
+        for remark in _list_remarks(summary):
+            by_remark.setdefault(remark, []).append(summary)
+    for place, remarks in group_by(by_remark, lambda remark: compared._describe(by_remark[remark])).items():
+        warnings.append(f"Warning for {truncate(place, 200)}: {'; '.join(remarks)}.")
+    if len(warnings) > MAX_WARNINGS:
+        return [*warnings[: MAX_WARNINGS - 1], "Print the sweep to read further warnings."]
+    return warnings
+
+
+def _list_remarks(summary: Summary) -> Iterator[str]:
+    for finding in summary.findings:
+        if finding.code in (MODEL_LIMIT, HARM_NOT_SIMULATED):  # only the text says which result is off
+            yield finding.fields["notice"].removesuffix(".")
+        elif finding.is_serious and finding.code not in TABULATED:
+            yield finding.title
+
+
+def _qualify_elections(compared: Comparison) -> Iterator[str]:
+    """Yield which election times do not mean the same as the others. The table has marks for that."""
+    remarks = {
+        "some or all runs had no election": _lacks_elections,
+        "the election time includes a wait while no election was possible": is_election_blocked,
+        "the same node became leader again in at least half of the elections": is_same_leader_elected,
+    }
+    for remark, applies in remarks.items():
+        if some := list(filter(applies, compared.summaries)):
+            yield f"For {compared._describe(some)}, {remark}."
+
+
+def _lacks_elections(summary: Summary) -> bool:
+    return summary.runs_with_election_time < sum(summary._has_finished)
