@@ -15,13 +15,15 @@
   a third of the timeout early: 4 / 3 < downtime.zookeeper["partitioned-leader"] < 2
   Raft is down until it has a new leader: >-
     result.runs.query("scenario == 'partitioned-leader' and protocol == 'raft'").eval("downtime >= election_time").all()
-  Raft has split brain in most runs: overlap.split_brain_runs["CheckQuorum"] > overlap.runs["CheckQuorum"] / 2
+  Raft has split brain in most runs: >-
+    (overlap := external.configurations.set_index("protocol"))
+    .split_brain_runs["CheckQuorum"] > overlap.runs["CheckQuorum"] / 2
   prevents that in every run, at the price of more downtime: >-
     overlap.split_brain_runs["leader lease"] == 0 and overlap.downtime.idxmax() == "leader lease"
   the old leader then steps down too late: >-
     set(result.runs.query("scenario == 'partitioned-with-drift' and split_brain_time > 0").protocol) == {"lease", "zookeeper"}
   allows for a drift of 0.1%, and has split brain at 10%: >-
-    split.lease[0.1] > split.lease[0] == 0
+    (split := drift.runs.pivot_table("split_brain_time", "drift", "protocol")).lease[0.1] > split.lease[0] == 0
     and leadersim.load("partitioned-leader", protocol="lease").protocol.parameters.rate_bound == 0.001
   no split brain at 10%, but does at 40%: split.zookeeper[0.4] > split.zookeeper[0.1] == 0
   it had none even at half speed: result.runs.query("protocol == 'raft'").split_brain_time.eq(0).all()
@@ -63,7 +65,9 @@
   for almost 3 s after it was replaced: all(2.5 < each.metrics["stale_leader_time"] < 3 for each in (log, store))
   With the Raft log that is harmless: log.split_brain.empty and not log.violations
   accepts dozens of stale writes: 24 <= store.metrics["stale_writes"] < 100
-  a pause that outlasts the lease causes a stale write in most runs: 0.5 < stale.loc[8, False] <= 1
+  a pause that outlasts the lease causes a stale write in most runs: >-
+    (stale := pauses.runs.pivot_table("stale_writes", "faults_0_for", "workload_fenced"))
+    .loc[[6, 8], False].between(0.5, 1, "right").all()
   harmless only because the lease survives it: pauses.runs.query("faults_0_for == 2").leader_changes.eq(0).all()
   With fencing there are no stale writes: stale[True].eq(0).all()
   writes once more when it resumes: >-
