@@ -216,7 +216,7 @@ def _choose_election_time(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     worst = _column(f"worst {name}", _Importance.WORST_ELECTION, (name, "worst"))
     yield Quantity("election_time.max", worst, partial(_format_percentile, "election_time", "max"))
     if any(0 < summary.runs_with_election_time < summary.runs for summary in summaries):
-        runs = _column("runs with an election", _Importance.SECONDARY, (name, "runs"))
+        runs = _column("runs with an election", _Importance.FURTHER_PROBLEM, (name, "runs"))
         yield Quantity("election_time.runs", runs, _format_runs_with_election)
 
 
@@ -349,27 +349,29 @@ def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     checks = []
     for summary in summaries:
         checks += summary._limits
-    for (name, limit, _), alike in group_by(checks, attrgetter("subject")).items():
-        is_met = all(check.outcome == "ok" for check in alike)
-        is_percentile = bool(split_percentile(name, METRICS)[1])
-        if is_percentile and (not is_met or len(alike) == len(summaries)):
-            importance = _Importance.SECONDARY if is_met else None
-            column = Column(f"{name}\nexpected\n{limit}", "number", importance=importance)
-        elif not is_met:
-            column = Column(f"runs that fail\n{name}\n{limit}", "number")
-        else:
-            continue
-        yield Quantity(f"expect.{name}", column, partial(_format_expectation, name, limit))
-
-
-def _format_expectation(name: str, limit: str, summary: Summary) -> str:
-    """Return the value of a percentile, or else in how many runs an expectation was not met."""
-    for check in summary._limits:
-        if (check.name, check.limit) != (name, limit):
-            continue
-        if check.outcome == "unknown":
-            return "unknown"
+    for name, alike in group_by(checks, attrgetter("name")).items():
+        outcomes = {check.outcome for check in alike}
+        limits = " or ".join(dict.fromkeys(check.limit for check in alike))
         if split_percentile(name, METRICS)[1]:
-            return format_worst(check)
-        return format_breaches(check, summary) or f"0/{summary.runs:,}"
-    return "-"
+            title = f"{name}\nexpected\n{limits}"
+            is_shown = outcomes != {"ok"} or len(alike) >= len(summaries)
+        else:
+            title = f"runs that fail\n{name}\n{limits}"
+            has_own_column = name in ANOMALY_CODES and limits == "0"
+            is_shown = outcomes != {"ok"} and not has_own_column
+        if is_shown:
+            importance = None if "failed" in outcomes else _Importance.SECONDARY
+            column = Column(title, "number", importance=importance)
+            yield Quantity(f"expect.{name}", column, partial(_format_expectation, name))
+
+
+def _format_expectation(name: str, summary: Summary) -> str:
+    """Return the value of a percentile, or else in how many runs an expectation was not met."""
+    check = next((check for check in summary._limits if check.name == name), None)  # the worst is first
+    if check is None:
+        return "-"
+    if check.outcome == "unknown":
+        return "unknown"
+    if split_percentile(name, METRICS)[1]:
+        return format_worst(check)
+    return format_breaches(check, summary) or f"0/{summary.runs:,}"

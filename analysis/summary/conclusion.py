@@ -54,18 +54,17 @@ def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> 
         with_rejections += count_runs_with_rejections(each) or 0
     is_one_run = sum(each.runs for each in passed) == 1
 
-    def count(runs: int) -> str:
-        return f"{runs:,} of them" if others_failed else format_count(runs, "run")
-
     if with_split_brain:
-        where = "" if is_one_run else f" in {count(with_split_brain)}"
+        count = f"{with_split_brain:,} of them" if others_failed else format_count(with_split_brain, "run")
+        where = "" if is_one_run else f" in {count}"
         yield f"Split brain occurred{where}, and is allowed only because the store is fenced."
-
+    if others_failed:  # a count of only some rows would seem to contradict the table
+        return
     if with_rejections and is_one_run:
         writes = sum(passed[0]._read_values("rejected_writes").values())
         yield f"Fencing rejected {format_count(writes, 'write')}."
     elif with_rejections:
-        yield f"Fencing rejected a former leader's write in {count(with_rejections)}."
+        yield f"Fencing rejected a former leader's write in {format_count(with_rejections, 'run')}."
     elif with_split_brain:
         yield "The store did not have to reject any write."
 

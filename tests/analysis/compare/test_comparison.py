@@ -106,7 +106,7 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
 
     assert (split.status, comparison.status) == ("pass", status)
     assert f"in {count}, and is allowed only because the store is fenced." in comparison._conclusion().text
-    assert "The store did not have to reject any write." in comparison._conclusion().text
+    assert ("did not have to reject any write" in comparison._conclusion().text) == (status == "pass")
     assert "Nothing unsafe" not in comparison._conclusion().text
 
 

@@ -335,3 +335,19 @@ def test_downtime_that_two_changes_share_is_told_once() -> None:
     assert (run.leader_changes["downtime"].tolist(), run.metrics["downtime"]) == ([4, 3], 4)
     assert f"downtime {format_seconds(4)}" in first.effects
     assert not any("downtime" in effect or "outage" in effect for effect in second.effects)
+
+
+def test_the_percentiles_of_a_rare_problem_are_those_of_all_runs() -> None:
+    """Only the first of three runs has split brain."""
+    summary = summary_of(lambda seed: [] if seed else SPLIT, 3, needs_quorum_to_serve=False)
+    (row,) = [row for row in main_table(summary).rows if row[0].startswith("split brain")]
+
+    assert row[1:4] == ["1/3", "0 s", format_seconds(summary.values("split_brain_time")[0])]
+
+
+def test_the_verdict_counts_all_failed_runs_if_its_first_problem_is_in_fewer() -> None:
+    stale = [*failover(S), WriteReachedStore(7 * S, "r1", "n1", 1, True, 2)]
+    runs = [stale, SPLIT, SPLIT, []]
+    summary = summary_of(runs.__getitem__, 4, needs_quorum_to_serve=False, resources=("r1",))
+
+    assert "In all, 3 of 4 runs failed." in summary._conclusion().text

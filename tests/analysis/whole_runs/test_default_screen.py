@@ -83,3 +83,13 @@ def test_a_comparison_counts_the_runs_that_fail_an_expectation() -> None:
 
     assert table["columns"][-1] == "runs that fail election_time < 2s"
     assert [row[-1] for row in table["rows"]] == ["0/3", "3/3"]
+
+
+def test_an_expectation_with_another_limit_in_each_scenario_has_one_column() -> None:
+    crash = {"at": "2s", "crash": "leader"}
+    lease = {"name": "lease", "timeout": "3s"}
+    strict = make_scenario(lease, "12s", crash, name="strict", expect={"downtime": "< 1s"})
+    lax = make_scenario(lease, "12s", crash, name="lax", expect={"downtime": "< 9s"})
+    table = leadersim.sweep([strict, lax], seeds=2, jobs=1).as_dict()["text"]["figures"][0]
+
+    assert [row[-1] for row in table["rows"]] == ["2/2", "0/2"]

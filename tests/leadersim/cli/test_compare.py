@@ -124,7 +124,7 @@ def test_a_random_timeout_is_named_when_the_timeout_is_varied() -> None:
     scenario = WARM | {"duration": "1s"}
     varied = compare(scenario, ["raft", "lease"], vary={"timeout": ["1s", "3s"]}, seeds=1, jobs=1)
 
-    assert "varies, such as random, 1s to 2s" in " ".join(str(varied).split())
+    assert "random, 1s to 2s, and others" in " ".join(str(varied).split())
 
 
 @pytest.mark.parametrize(("settings", "is_named"), [({"timeout": "3s"}, True), ({}, False)])
