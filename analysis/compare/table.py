@@ -326,7 +326,8 @@ def _choose_secondary(summaries: Sequence[Summary]) -> Iterator[Quantity]:
         yield Quantity(metric, column, partial(_format_percentile, metric, "p50"))
 
     # A short timeout has the best availability even while it deposes leaders that were merely slow.
-    if len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1:
+    counts = set(map(_format_leader_changes, summaries)) - {"-"}
+    if len(counts) > 1 and any(map(has_several_elections, summaries)):
         yield Quantity(
             "leader_changes", _column("elections per run", _Importance.SECONDARY), _format_leader_changes
         )

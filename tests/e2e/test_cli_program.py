@@ -102,7 +102,8 @@ def test_run_prints_answer_verdict_and_with_v_the_rest(toy: Path) -> None:
     assert done.returncode == 0
     assert more.returncode == 0
     assert more.stderr == ""
-    assert done.stdout.startswith("toy\nThe leader is killed.\n")
+    assert done.stdout.startswith("toy\nraft, ")
+    assert more.stdout.startswith("toy\nThe leader is killed.\n")
     assert done.stdout.split("\n\n")[-1].startswith("PASSED ")
     lanes = [line[8:] for line in more.stdout.splitlines() if line[:2] in ("n1", "n2", "n3")]
     assert sum("\u00d7" in lane for lane in lanes) == 1

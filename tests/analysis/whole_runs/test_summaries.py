@@ -59,7 +59,7 @@ def test_an_outage_shows_the_wait_that_prolonged_it() -> None:
     assert wait.at_ns / 1e9 == pytest.approx(58, abs=0.1)
 
 
-def test_a_comparison_has_a_column_for_a_limit_that_all_share_or_that_is_not_met() -> None:
+def test_a_comparison_has_a_column_only_for_a_limit_that_is_not_met() -> None:
     shared = {"leader_changes": 1}
     scenarios = [
         CRASH | {"name": "a", "expect": shared | {"downtime": "< 1min"}},
@@ -67,11 +67,8 @@ def test_a_comparison_has_a_column_for_a_limit_that_all_share_or_that_is_not_met
     ]
     table = leadersim.sweep(scenarios, seeds=2, jobs=1)._summary.as_dict()["text"]["figures"][0]
 
-    assert [title.split()[1] for title in table["columns"] if "expected" in title] == [
-        "leader_changes",
-        "outages",
-    ]
-    assert table["rows"][1][-2:] == ["1", "1, failed in 2/2 runs"]
+    assert [title for title in table["columns"] if "fail" in title] == ["runs that fail outages 0"]
+    assert [row[-1] for row in table["rows"]] == ["-", "2/2"]
 
 
 def test_the_last_line_names_a_broken_limit_beside_the_harm() -> None:

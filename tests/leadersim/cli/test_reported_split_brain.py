@@ -31,7 +31,7 @@ def test_split_brain_is_the_same_in_every_command() -> None:
     file, protocols = case("c2-two-only-in-one-run"), ("kubernetes", "lock-server")
     split_s = command("run", file, "--json").json["metrics"]["split_brain_time"]
     once, swept = command("run", file), command("run", file, "--seeds", 5)
-    compared = command("compare", file, "--protocol", ",".join(protocols), "--seeds", 5)
+    compared = command("compare", file, "--protocol", ",".join(protocols), "--seeds", 5, "-v")
 
     assert split_s == pytest.approx(10, abs=0.05)
     assert shows(once.text, split_s)
