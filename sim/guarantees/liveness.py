@@ -7,6 +7,7 @@ from dataclasses import replace
 
 from protocols.quorum_rules import ClusterView
 from sim.faults.network import around
+from sim.guarantees.old_leaders import OldLeaders
 from sim.guarantees.voters import Voters
 from sim.kernel.kernel import Steps
 from sim.scenario.model import Liveness
@@ -20,7 +21,9 @@ from sim.world import World
 class LivenessPhase:
     """Heals the cluster, and checks the liveness properties if a quorum is available."""
 
-    def __init__(self, world: World, liveness: Liveness, has_faults: bool) -> None:
+    def __init__(
+        self, world: World, liveness: Liveness, has_faults: bool, is_guaranteed: Callable[[str], bool]
+    ) -> None:
         self._world = world
         self._liveness = liveness
         self._has_faults = has_faults
@@ -35,10 +38,12 @@ class LivenessPhase:
         self._members: dict[str, set[str]] = {}
         self._joint_since: dict[str, int] = {}
         self._voters = Voters()
+        self._old_leaders = OldLeaders(world.protocol, world.parameters, world.group, is_guaranteed)
         self._writers: set[tuple[str, int]] = set()  # the leaders that a store has served, with their terms
         world.checks["progress" if liveness.each_must_lead else "convergence"] = False
         if liveness.steady_ns is not None:
             world.checks["stability"] = False
+        world.trace.listen("led", self._note_term)
         world.trace.listen("store_write", self._on_store_served)
         world.trace.listen("answered_leader", self._on_store_served)
         world.trace.listen("membership", self._on_membership)
@@ -178,6 +183,10 @@ class LivenessPhase:
         if accepted:
             self._writers.add((node, term))
 
+    def _note_term(self, node: str, term: int) -> None:
+        if self._world.nodes[node].has_own_token:
+            self._old_leaders.note_leader(node, term)
+
     def _on_led(self, node: str, term: int) -> None:
         """Count leading as serving if there is neither a log nor a store, even in a repeated term."""
         if self._world.log(node) is None and not self._world.group.resources:
@@ -186,11 +195,23 @@ class LivenessPhase:
     def _serves(self, node: str, term: int, accepted: bool = True) -> None:
         world = self._world
         if accepted and not self._served:
-            self._served = world.leading_term(node) == term and node == self._leader()
+            is_leader = world.leading_term(node) == term and node == self._leader()
+            self._served = is_leader and not self._find_successor(node)
+
+    def _find_successor(self, leader: str) -> str | None:
+        """Return a node that has led in a later term, unless lost state may have erased that term."""
+        node = self._world.nodes[leader]
+        if node.leading_term is None or node.terms.may_start_again:
+            return None
+        running = set(self._world.contenders).difference(self._unavailable)
+        return self._old_leaders.find_successor(leader, node.leading_term, running)
 
     # Final checks -------------------------------------------------------------------------------
 
     def _describe_missing_leader(self) -> str:
+        leader = self._leader()
+        if leader and (successor := self._find_successor(leader)):
+            return f"{leader} still leads long after healing, although {successor} led in a later term"
         if self._unavailable:
             return f"no leader served after everything except {', '.join(self._unavailable)} was healed"
         if self._has_faults:
@@ -200,7 +221,7 @@ class LivenessPhase:
     def _leader_has_served(self) -> bool:
         world = self._world
         leader = self._leader()
-        if leader is None:
+        if leader is None or self._find_successor(leader):
             return False
         leadership = leader, world.leading_term(leader)
         if world.group.resources and world.log(leader) is None:

@@ -8,7 +8,6 @@ from math import inf
 from typing import NamedTuple
 
 from protocols.api import NodeId, fields_of_kind
-from sim.guarantees.guarantees import counts_in_steps
 from sim.steps.execution import Execution, SentMessage, Step, StepImpossible
 from sim.syntax.quantities import write_duration
 from sim.trace.wording import join_words
@@ -63,8 +62,6 @@ class FairRun:
         self._next_request_ns = 0
         parameters = execution.setup.parameters
         self._resigns = any(getattr(parameters, f.name) for f in fields_of_kind(parameters, "hold_time"))
-        has_votes = "majority_vote" in execution.setup.spec.guarantees_for(parameters)
-        self._are_terms_granted = has_votes or execution.world.group.has_lock_service
 
     def run(self, steady: int, watch_events: float = inf) -> Failure | None:
         """Return None once a leader has lasted for `steady` timers, or at a violation of safety."""
@@ -132,27 +129,9 @@ class FairRun:
             self._changed_at = execution.events
 
     def _find_successor(self) -> NodeId | None:
-        """Return a node that has led in a later term than the leader, which therefore has to step down.
-
-        A fenced store rejects such a leader, whatever the leader itself believes:
-
-            n1 leads in term 1    n2 leads in term 2, and crashes    n3 ignores n1, but never campaigns
-
-        If neither a majority nor a lock service grants the terms, as in the bully algorithm, a later term may
-        be known only to its own leader. It then counts only if that node is running.
-        """
         world = self._execution.world
         leader = self.leaders[0]
-        # Some protocols, such as kazoo's election, do not promise that an old leader steps down.
-        must_step_down = counts_in_steps(world.conditions, "lasting_split")
-        # If terms need not increase, the node that was elected last is not an old leader, whatever its term.
-        is_newest = leader == world.last_elected and not counts_in_steps(world.conditions, "token_order")
-        if is_newest or not must_step_down:
-            return None
-        for node, term in world.last_terms.items():
-            if term > world.leading[leader] and (self._are_terms_granted or node in self._nodes):
-                return node
-        return None
+        return world.old_leaders.find_successor(leader, world.leading[leader], self._nodes)
 
     def _needs_write(self) -> bool:
         """Return whether the leader takes requests, but has yet to show that it serves."""

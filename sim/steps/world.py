@@ -14,6 +14,7 @@ from protocols.common.callbacks import NeverRuns, check_result
 from sim import invariants
 from sim.guarantees.conditions import Conditions
 from sim.guarantees.guarantees import counts_in_steps
+from sim.guarantees.old_leaders import OldLeaders
 from sim.kernel.kernel import Livelock
 from sim.nodes.handlers import check_handlers, check_ignored, check_unchanged, on_class
 from sim.nodes.terms import Terms, check_term
@@ -53,8 +54,7 @@ class StepWorld:
     Attributes:
         stalled: The pending saves of each node whose disk is stalled. Other disks save at once.
         leading: The term of each node that considers itself leader, whether contender or server.
-        last_terms: The last term in which each contender led. It is empty if the protocol has no terms.
-        last_elected: The contender that last began to lead in a term, or "".
+        old_leaders: The terms in which the contenders have led, if the protocol has terms.
         conditions: The assumptions that the settings or the events so far have broken.
         soon: The calls that follow as soon as the current handler returns.
     """
@@ -76,8 +76,6 @@ class StepWorld:
         self.handlers: dict[NodeId, Mapping[type, Handler]] = {node: {} for node in self.roles}
         self.stalled: dict[NodeId, deque[PendingSave]] = {}
         self.leading: dict[NodeId, int] = {}
-        self.last_terms: dict[NodeId, int] = {}
-        self.last_elected: NodeId = ""
         self.soon: deque[Callable[[], None]] = deque()
         self._releases_lock = spec.releases_lock
         self._post = post
@@ -90,6 +88,7 @@ class StepWorld:
         self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
         self.conditions = Conditions(spec, parameters)
         self.conditions.watch(self.listen, self.roles, lambda node: node in self.leading)
+        self.old_leaders = OldLeaders(spec, parameters, group, partial(counts_in_steps, self.conditions))
         invariants.attach(invariants.find_applicable(spec, parameters), self, self.listen, self.report)
 
     # Events -------------------------------------------------------------------------------------
@@ -189,8 +188,7 @@ class StepWorld:
         check_term(term)
         self.leading[node] = term
         if contends and not terms.invented:
-            self.last_terms[node] = term
-            self.last_elected = node
+            self.old_leaders.note_leader(node, term)
         self.note(node, "led" if contends else "service_led", term)
 
     def follow(self, node: NodeId, reason: str) -> None:
