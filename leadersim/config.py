@@ -24,7 +24,6 @@ from __future__ import annotations
 from typing import Any, ClassVar
 
 from analysis.measures.metrics import METRICS
-from leadersim._removed import explain_missing_names
 from leadersim._signatures import add_signatures
 from protocols import registry as protocols
 from sim.errors import UserError
@@ -101,5 +100,3 @@ __all__ = ["Clocks", "Disk", "Expect", "Initial", "Liveness", "MustTolerate", "N
 __all__ += [component.__name__ for component in _COMPONENTS]
 
 add_signatures([Scenario, *(globals()[name] for name in __all__)], __file__)
-
-__getattr__ = explain_missing_names(__name__)

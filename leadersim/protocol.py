@@ -14,9 +14,6 @@ protocol.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-from leadersim._removed import explain_missing_names
 from protocols.api import (
     MS,
     NOTES,
@@ -141,6 +138,3 @@ __all__ = [
     "shorten_for_drift",
     "workload",
 ]
-
-if not TYPE_CHECKING:  # a type checker that saw `__getattr__` would accept any name
-    __getattr__ = explain_missing_names(__name__)

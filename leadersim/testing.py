@@ -7,9 +7,6 @@ the order of events in a step file, and run that with `leadersim.replay`.
 
 from __future__ import annotations
 
-from typing import TYPE_CHECKING
-
-from leadersim._removed import explain_missing_names
 from protocols.testing import (
     Effect,
     Exited,
@@ -43,6 +40,3 @@ __all__ = [
     "barriers",
     "find_unbarriered",
 ]
-
-if not TYPE_CHECKING:  # a type checker that saw `__getattr__` would accept any name
-    __getattr__ = explain_missing_names(__name__)

@@ -27,7 +27,7 @@ from analysis.measures.election_time import select_changes
 from analysis.measures.facts import Facts
 from analysis.measures.timeline import Interval, Timeline, overlap_ns, total_ns
 from protocols.api import SECOND
-from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit, explain_removed_metric
+from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
     LOST_COMMIT,
     AnomalyDetected,
@@ -704,11 +704,8 @@ class Metrics(Mapping[str, Value]):
 
     def _count_violations(self, name: str) -> Value:
         """Return the value of `violations.<property>`."""
-        plain = name.removesuffix(".max")
-        if plain in METRICS:
-            raise KeyError(f"'.max' was removed in version 7.0; use '{plain}', which is the run's only value")
         if not name.startswith(VIOLATION_PREFIX):
-            raise KeyError(explain_removed_metric(name) or f"unknown metric '{name}'")
+            raise KeyError(f"unknown metric '{name}'")
         property_name = name.removeprefix(VIOLATION_PREFIX)
         if count := sum(violation.property == property_name for violation in self.facts.of(Violated)):
             return count

@@ -7,7 +7,6 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.removed import explain_missing_attributes
 from analysis.render import Answer, Displayable, Finding, html, markdown
 from analysis.replay_command import ReplayCommand
 from analysis.result import Result
@@ -179,9 +178,6 @@ def _check_determinism(case: Case, signature: FailureSignature | None) -> None:
     attempt_twice(from_dict(case), case["seed"], EVENTS_MAX, loops=loops, ignore=tuple(PROPERTIES))
 
 
-_REMOVED = {"summary": "Use `incident`, which is the `Result` of the run that is explained."}
-
-
 @dataclass(frozen=True, repr=False, eq=False)
 class Explanation(HasVerdict, Displayable):
     """The result of `leadersim.explain`. Printing it gives the same text as the command `leadersim explain`.
@@ -197,9 +193,6 @@ class Explanation(HasVerdict, Displayable):
 
     incident: Result
     _explained: Explained | None
-
-    if not TYPE_CHECKING:  # a type checker that saw `__getattr__` would accept any name
-        __getattr__ = explain_missing_attributes(_REMOVED)
 
     @property
     def status(self) -> str:

@@ -519,11 +519,6 @@ class RowContender(TcpContender):
         return self.host.wall() if self.parameters.time == "client" else None
 
 
-NO_STANDBY = (
-    "version 7.0 removed the standby database of `lease`, because it was never compared with a real one. "
-    "Delete this key. To see what happens if a database failover loses the lease, use the fault `delete_lock`"
-)
-
 SPEC = ProtocolSpec(
     name="lease",
     deviations_of="lease",
@@ -539,10 +534,4 @@ SPEC = ProtocolSpec(
     assumptions=assume,
     exclusive_leadership=True,
     releases_lock=True,
-    not_modelled=(
-        ("replicas", NO_STANDBY),
-        ("synchronous", NO_STANDBY),
-        ("replication_delay", NO_STANDBY),
-        ("promote_after", NO_STANDBY),
-    ),
 )

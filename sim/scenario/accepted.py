@@ -9,9 +9,6 @@ from sim.syntax.base import Context, nearest
 from sim.syntax.mistakes import OtherForm, collect_errors
 from sim.syntax.quantities import Syntax, describe
 
-_REMOVED = ("datagram-replication", "no-back-off", "no-fencing-token", "no-snapshot")
-"""The limitations that version 7.0 removed, by improving or removing the models that had them."""
-
 
 def _read_accepted(written: object, context: Context) -> tuple[str, ...]:
     if isinstance(written, str):
@@ -30,8 +27,6 @@ def _read_accepted(written: object, context: Context) -> tuple[str, ...]:
     with collect_errors() as at:
         for index, name in enumerate(written):
             with at(index):
-                if name in _REMOVED:
-                    raise ValueError(f"version 7.0 removed the limitation '{name}'; delete it")
                 if name not in own:
                     raise ValueError(
                         f"{protocol} has no known limitation called '{name}'{nearest(name, own)}"

@@ -25,7 +25,6 @@ from sim.trace.expectation import (
     Expectation,
     MetricInfo,
     MetricUnit,
-    explain_removed_metric,
     split_percentile,
 )
 
@@ -207,8 +206,6 @@ def read_figure(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str, str]
         raise WrongKey(f"{text}; did you mean '{base}'?", base)
     if base in metrics and re.fullmatch(r"p\d+|median|mean", suffix):
         raise ValueError(f"unknown percentile '{suffix}'; choose one from p50 (the median) to p99")
-    if advice := explain_removed_metric(name):
-        raise BadKey(advice)
     if name in PROPERTIES:
         raise ValueError(f"'{name}' is a property; did you mean '{VIOLATION_PREFIX}{name}'?")
     if meant := _guess_metric(name, metrics):

@@ -47,7 +47,7 @@ COUNTEREXAMPLE = "counterexample"
 def find_defaults(path: Path) -> dict[str, object]:
     """Return the values that a step file may leave out because of its name.
 
-    Version 6.0 saved counterexamples without `prevented: any`, but its searches read them as if they had it.
+    Users have committed counterexamples that lack `prevented: any`, although they were found with it.
     """
     return {"prevented": "any"} if path.match(f"{COUNTEREXAMPLE}-{'[0-9a-f]' * 8}.yaml") else {}
 

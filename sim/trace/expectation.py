@@ -24,15 +24,6 @@ SHARES = ("availability", "split_brain_share", "failed_writes")
 """The metrics that are a fraction of the `duration`, or of the requests in it."""
 MetricUnit = Literal["seconds", "fraction", "count", "per_second", "bytes"]
 
-_REMOVED_METRICS = {
-    "no_leader_share": "use 'availability' or 'downtime' instead",
-    "one_leader_share": "use 'availability' together with 'split_brain_share' instead",
-    "gaps.effective": "use 'outages', 'longest_outage' or 'downtime' instead",
-    "operations.attempts": "use 'operations' instead, which does not count retries",
-    "latency.longest": "use 'latency.p99' or 'longest_outage' instead",
-    "disk_syncs": "no metric replaces it, so delete this condition",
-}
-
 OPERATORS: dict[str, Callable[[float, float], bool]] = {
     "==": operator.eq,
     "!=": operator.ne,
@@ -118,18 +109,6 @@ def split_percentile(name: str, metrics: Mapping[str, MetricInfo]) -> tuple[str,
     if PERCENTILE.fullmatch(suffix) and metric in metrics and metrics[metric].is_main:
         return metric, suffix
     return name, ""
-
-
-def explain_removed_metric(name: str) -> str:
-    """Return what to write instead of a metric that version 7.0 removed, or "" for any other name.
-
-    >>> explain_removed_metric("no_leader_share.p99")
-    "the metric 'no_leader_share' was removed in version 7.0; use 'availability' or 'downtime' instead"
-    """
-    for removed, advice in _REMOVED_METRICS.items():
-        if name == removed or name.startswith(f"{removed}."):
-            return f"the metric '{removed}' was removed in version 7.0; {advice}"
-    return ""
 
 
 def count_runs_needed(percentile: str) -> int:

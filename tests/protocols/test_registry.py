@@ -117,7 +117,7 @@ def test_what_cannot_be_loaded_is_unknown_and_says_why(name: str, complaint: str
 
 WITHOUT_A_MODEL = (
     "mongodb", "MongoDB", "kafka-controller", "kraft", "redis-cluster", "dynamodb", "replicated-lock",
-    "paxos", "multi-paxos", "omni-paxos", "paxos-lease", "viewstamped-replication",
+    "paxos", "multi-paxos", "omni-paxos", "paxos-lease", "viewstamped-replication", "redlock", "ShedLock",
 )  # fmt: skip
 
 
