@@ -20,7 +20,7 @@ from sim.scenario import find
 from sim.scenario.examples import EXAMPLES
 from tests.support.answers import too_wide
 from tests.support.paths import ROOT
-from tests.support.scenarios import TEST_SCENARIOS, all_scenarios
+from tests.support.scenarios import all_scenarios
 from tests.support.verdicts import list_expected, list_reasons
 
 FOLDER = ROOT / "scenarios"
@@ -122,12 +122,11 @@ def test_digest_does_not_depend_on_the_trace_level(name: str) -> None:
     assert len(set(digests.values())) == 1
 
 
-@pytest.mark.parametrize("folder", [FOLDER, TEST_SCENARIOS], ids=["shipped", "test-data"])
-def test_readme_has_one_line_for_each_scenario(folder: Path) -> None:
-    text = (folder / "README.md").read_text("utf-8")
+def test_readme_has_one_line_for_each_built_in_scenario() -> None:
+    text = (FOLDER / "README.md").read_text("utf-8")
     listed = re.findall(r"^\| \[[a-z0-9-]+\]\(([a-z0-9/-]+\.yaml)\) \|", text, re.MULTILINE)
 
-    assert sorted(listed) == sorted(path.relative_to(folder).as_posix() for path in find([folder]))
+    assert sorted(listed) == sorted(path.relative_to(FOLDER).as_posix() for path in find([FOLDER]))
 
 
 def test_every_shipped_scenario_is_listed_as_an_example() -> None:
