@@ -17,6 +17,7 @@ from leadersim._cli import COMMANDS, cli
 from leadersim._cli.commands.show import TOPICS
 from leadersim._run.loading import json_schema
 from protocols import registry
+from sim.accuracy import load_protocols
 from sim.faults import FAULTS
 from tests.support.paths import GENERATED, ROOT
 from tools.documents import promise, python_api
@@ -165,30 +166,56 @@ def _format_yaml(value: Any) -> str:
 def describe_protocols() -> Iterator[str]:
     """Yield the settings of protocols and workloads, and the presets."""
     yield "# Protocols and workloads\n"
-    yield "`leadersim show NAME` prints the same information.\n"
+    yield "`leadersim show NAME` prints the same settings.\n"
     protocols = [each for each in TOPICS["protocols"].items() if each["name"] in registry.BUILT_IN]
     yield start_table("protocol", "what it simulates")
     for each in protocols:
         yield f"| [{each['name']}](#{each['name']}) | {format_cell(each['summary'])} |"
-    for each in protocols:
-        yield from _describe_settings(each)
-        yield f"\n**[Accuracy](accuracy.md).** {escape(each['accuracy'])}"
-        for preset in each["presets"]:
-            yield f"\n**Preset `{preset['name']}`**: {format_cell(preset['summary'])}\n"
-            yield start_table("setting", "value", "source")
-            for setting in preset["settings"]:
-                value = _format_yaml(setting["value"])
-                yield f"| `{setting['name']}` | `{value}` | {format_cell(setting['source'])} |"
+    for index, each in enumerate(protocols):
+        yield from _describe_protocol(each, protocols[:index])
     yield "\n## Workloads\n\nA workload defines what the leader does and which anomalies can occur.\n"
     for each in TOPICS["workloads"].items():
-        yield from _describe_settings(each, "###")
+        yield f"\n### {each['name']}\n\n{escape(each['summary'])}\n"
+        yield from _tabulate_settings(each["parameters"])
         yield f"\nMeasures {', '.join(f'`{name}`' for name in each['metrics'])}."
 
 
-def _describe_settings(described: dict[str, Any], heading: str = "##") -> Iterator[str]:
-    yield f"\n{heading} {described['name']}\n\n{escape(described['summary'])}\n"
+def _describe_protocol(protocol: dict[str, Any], earlier: list[dict[str, Any]]) -> Iterator[str]:
+    """Yield the section of a protocol. It links to an earlier section instead of repeating its tables."""
+    name = protocol["name"]
+    yield f"\n## {name}\n\n{escape(protocol['summary'])}\n"
+    yield f"See [how accurate this model is](accuracy.md#{'-'.join(load_protocols()[name].names)}).\n"
+    yield from _describe_settings(protocol["parameters"], earlier)
+    if protocol["presets"]:
+        yield from _describe_presets(protocol["presets"], earlier)
+
+
+def _describe_settings(settings: list[dict[str, Any]], earlier: list[dict[str, Any]]) -> Iterator[str]:
+    for other in earlier:
+        if all(each in other["parameters"] for each in settings):
+            lacking = [f"`{each['name']}`" for each in other["parameters"] if each not in settings]
+            exception = f", except for {', '.join(lacking)}" if lacking else ""
+            yield f"It has the settings of [{other['name']}](#{other['name']}){exception}."
+            return
+    yield from _tabulate_settings(settings)
+
+
+def _describe_presets(presets: list[dict[str, Any]], earlier: list[dict[str, Any]]) -> Iterator[str]:
+    for other in earlier:
+        if other["presets"] == presets:
+            yield f"It has the presets of [{other['name']}](#{other['name']})."
+            return
+    for preset in presets:
+        yield f"\n**Preset `{preset['name']}`**: {format_cell(preset['summary'])}\n"
+        yield start_table("setting", "value", "source")
+        for setting in preset["settings"]:
+            value = _format_yaml(setting["value"])
+            yield f"| `{setting['name']}` | `{value}` | {format_cell(setting['source'])} |"
+
+
+def _tabulate_settings(settings: list[dict[str, Any]]) -> Iterator[str]:
     yield start_table("setting", "default", "meaning")
-    for each in described["parameters"]:
+    for each in settings:
         yield f"| `{each['name']}` | `{_format_yaml(each['default'])}` | {format_cell(each['doc'])} |"
 
 

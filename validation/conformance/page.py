@@ -39,11 +39,6 @@ def _distinct(entries: Iterable[Accuracy]) -> list[Accuracy]:
     return list(by_names.values())
 
 
-def _introduce(entry: Accuracy) -> str:
-    """Return the heading of a protocol, and the paragraph that says what it was compared with."""
-    return f"### {', '.join(entry.names)}\n\n**Compared with {entry.evidence}.** {entry.agreement}\n"
-
-
 def _item(limitation: KnownLimitation) -> str:
     """Return a limitation as a list item. Its warning is left out, because it would repeat the text."""
     if limitation.hides:
@@ -56,7 +51,7 @@ def _item(limitation: KnownLimitation) -> str:
 def evidence() -> Iterator[str]:
     """Yield a short entry for each protocol, which names the limitations that can change a verdict."""
     for entry in _distinct(load_protocols().values()):
-        yield _introduce(entry)
+        yield f"### {', '.join(entry.names)}\n\n**Compared with {entry.evidence}.** {entry.agreement}\n"
         unchecked = [name for name, preset in entry.presets.items() if not preset.compared_with]
         if entry.compared_with and unchecked:
             yield f"These presets were not compared: {_code(unchecked)}.\n"
@@ -76,7 +71,8 @@ def models() -> Iterator[str]:
             owners[_item(limitation)].append(entry.names)
 
     for entry in entries:
-        yield _introduce(entry)
+        summary = f"../docs/reference/{SUMMARY.name}#{'-'.join(entry.names)}"
+        yield f"### {', '.join(entry.names)}\n\n[Compared with {entry.evidence}]({summary}).\n"
         if entry.presets:
             yield from ("| preset | compared with | agreement |", "|---|---|---|")
             for preset in _distinct(entry.presets.values()):
