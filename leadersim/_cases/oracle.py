@@ -231,15 +231,13 @@ def _has_half_open_connection(cluster: Cluster) -> bool:
     A client that only waits, as etcd's does without pings, learns of that from the kernel's TCP keepalive.
     This can take two hours and is not simulated, so the client only needs more time.
     """
-    return any(
-        own.opened
-        and own.is_open
-        and own.peer in cluster.servers
-        and (node, own.id, not own.opener) not in cluster.nodes[own.peer].tcp.connections
-        for node in cluster.contenders
-        if node not in cluster.servers
-        for own in cluster.nodes[node].tcp.connections.values()
-    )
+    for node in cluster.contenders:
+        if node in cluster.servers:
+            continue
+        for own in cluster.nodes[node].tcp.connections.values():
+            if own.peer in cluster.servers and own.is_half_open(node, cluster.nodes[own.peer].tcp):
+                return True
+    return False
 
 
 def _fault_free_variants(case: Case) -> Iterator[dict[str, Any]]:

@@ -195,6 +195,11 @@ class Connection:
         numbered = enumerate(self.unacknowledged, self._number - len(self.unacknowledged))
         return [payload for number, payload in numbered if number >= other_end._expected]
 
+    def is_half_open(self, node: NodeId, other_stack: Stack) -> bool:
+        """Return whether the peer has silently lost this connection of `node`. Only an observer can know."""
+        is_lost = (node, self.id, not self.opener) not in other_stack.connections
+        return self.opened and self.is_open and is_lost
+
     # Calls of the program -----------------------------------------------------------------------
 
     def send(self, payload: object) -> None:

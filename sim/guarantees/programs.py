@@ -198,7 +198,6 @@ def _has_half_open_connection(world: World) -> bool:
     """
     for name in world.contenders if "reset" in world.protocol.tolerates else world.nodes:
         for own in world.nodes[name].tcp.connections.values():
-            is_lost = (name, own.id, not own.opener) not in world.nodes[own.peer].tcp.connections
-            if own.opened and own.is_open and is_lost and {name, own.peer} & set(world.contenders):
+            if own.is_half_open(name, world.nodes[own.peer].tcp) and {name, own.peer} & set(world.contenders):
                 return True
     return False

@@ -114,8 +114,7 @@ class FairRun:
             if machines[node].wall_error_ns:
                 self._take(Step("wall_clock", node, 0))
             for own in list(machines[node].tcp.connections.values()):
-                is_known = (node, own.id, not own.opener) in machines[own.peer].tcp.connections
-                if own.opened and own.is_open and not is_known:
+                if own.is_half_open(node, machines[own.peer].tcp):
                     self._take(Step("disconnect", node, own.peer))
 
     def _note_leaders(self) -> None:
