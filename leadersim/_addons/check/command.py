@@ -17,7 +17,7 @@ from leadersim._cli.output.console import (
     color_option,
     current_look,
     import_matplotlib,
-    json_of,
+    print_json,
     read_duration,
     say,
     trust_option,
@@ -151,7 +151,7 @@ def check(
     with closing(runner), Line(progress, quiet):
         result._simulate(runner)
     if as_json:
-        sys.stdout.write(json_of(result.as_dict()))
+        print_json(result.as_dict())
     else:
         unseen = [finding for finding in result._shown if finding not in shown]
         sys.stdout.write(formats.lines(unseen, current_look()) + result._after_findings(current_look()))

@@ -11,7 +11,7 @@ from analysis.grouping import group_by
 from analysis.render import Answer, Block, Column, NextStep, Paragraph, Section, Table
 from leadersim._addons.check.symptoms import find_symptoms, symptoms, symptoms_in_file
 from leadersim._cli.commands.show import Item, Logs, quote_messages
-from leadersim._cli.output.console import json_of, rendered
+from leadersim._cli.output.console import json_of, print_json, rendered
 from sim.errors import UserError
 from sim.untrusted.file_kinds import FileKind, mismatch
 from sim.untrusted.files import read_argument, text_of
@@ -41,7 +41,7 @@ def _explain_files(names: Sequence[str], as_json: bool) -> None:
             "show symptoms` lists the known messages"
         )
     if as_json:
-        sys.stdout.write(json_of(found))
+        print_json(found)
         return
     answers = [Answer(blocks=_list_places(found)), *map(_symptom_details, _without_repetitions(found))]
     sys.stdout.write("\n".join(map(rendered, answers)))

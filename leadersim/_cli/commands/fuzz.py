@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import sys
 from collections.abc import Sequence
 from dataclasses import replace
 from functools import partial
@@ -18,11 +17,11 @@ from leadersim._cli.output.console import (
     UserPath,
     color_option,
     find_modules_here,
-    json_of,
+    print_answer,
+    print_json,
     read_duration,
     read_names,
     read_seed,
-    rendered,
     say,
     trust_option,
     warn,
@@ -166,12 +165,12 @@ def fuzz(
     if stopped:
         warn(stopped)
     if as_json:
-        sys.stdout.write(json_of(result.as_dict() | {"stopped": stopped or None}))
+        print_json(result.as_dict() | {"stopped": stopped or None})
     elif not (quiet and result.ok) or result.skipped:
         answer = result._answer()
         if campaign.counterexample and stopped:
             answer = replace(answer, steps=[*answer.steps, NextStep("shrink", command=result.command)])
-        sys.stdout.write(rendered(answer))
+        print_answer(answer)
     return worst([*codes, OF_VERDICT[result.status]])
 
 

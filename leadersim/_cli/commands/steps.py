@@ -9,7 +9,15 @@ from pathlib import Path
 from analysis.render import Answer, NextStep
 from analysis.replay_command import ReplayCommand
 from leadersim._cli.options import SAFETY_ONLY, Request
-from leadersim._cli.output.console import OF_VERDICT, Exit, json_of, rendered, warn, worst
+from leadersim._cli.output.console import (
+    OF_VERDICT,
+    Exit,
+    print_answer,
+    print_json,
+    rendered,
+    warn,
+    worst,
+)
 from leadersim._cli.output.documents import check_out, write_answers
 from leadersim._steps.replay import Replay, Replayer, load_steps
 from sim.errors import UserError
@@ -54,9 +62,9 @@ def replay_all(paths: Sequence[Path], request: Request, with_scenarios: bool) ->
         result = Replayer(file, request.verbose).result(str(path))
         results.append(result)
         if request.as_json:
-            sys.stdout.write(json_of(result.as_dict(), indent=None))
+            print_json(result.as_dict(), indent=None)
         elif not is_brief:
-            sys.stdout.write(rendered(result._answer()))
+            print_answer(result._answer())
         elif not (request.quiet and result.ok):
             sys.stdout.write(_verdict(result, request))
     if with_scenarios and not (request.quiet or request.as_json):
