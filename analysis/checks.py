@@ -158,16 +158,21 @@ def check_run(
         checks.append(check)
 
     for expectation in stated:
-        check = check_condition(metrics, expectation)
-        # A problem that the user expects no longer fails the run, but the verdict still calls it unsafe.
-        is_unsafe = any(default.is_unsafe and _replaces(expectation, default) for default in built_in)
-        one_seed_suffices = _can_another_seed_decide(check, expectation, metrics)
-        checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=one_seed_suffices))
+        checks.append(_check_stated(metrics, expectation, built_in))
 
     limits_share = any(expectation.limits_share for expectation in stated)
     if limits_share or metrics.facts.start.has_recurring_faults:
         return [_keep_duration(check, metrics.facts) for check in checks]
     return checks
+
+
+def _check_stated(metrics: Metrics, expectation: Expectation, built_in: Sequence[CheckResult]) -> CheckResult:
+    """Return the check of an entry of `expect:`, which may replace some of the `built_in` checks."""
+    check = check_condition(metrics, expectation)
+    # A problem that the user expects no longer fails the run, but the verdict still calls it unsafe.
+    is_unsafe = any(default.is_unsafe and _replaces(expectation, default) for default in built_in)
+    one_seed_suffices = _can_another_seed_decide(check, expectation, metrics)
+    return check._replace(is_unsafe=is_unsafe, one_seed_suffices=one_seed_suffices)
 
 
 def _can_another_seed_decide(check: CheckResult, expectation: Expectation, metrics: Metrics) -> bool:

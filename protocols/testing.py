@@ -392,10 +392,9 @@ class _RecordingMachine:
 
 def group_of(spec: ProtocolSpec, parameters: object) -> Group:
     """Return the names of a protocol's nodes."""
-    names = {
-        role.name: tuple(f"{role.prefix}{number + 1}" for number in range(role.count(parameters)))
-        for role in spec.roles
-    }
+    names = {}
+    for role in spec.roles:
+        names[role.name] = tuple(f"{role.prefix}{number + 1}" for number in range(role.count(parameters)))
     contenders = names.get("contender", ())
     return Group(contenders=contenders, servers=names.get("server", contenders))
 

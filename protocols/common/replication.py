@@ -71,10 +71,10 @@ class Position(NamedTuple):
             if mine != theirs:
                 break
             shared += 1
-        ends = [
-            position.history[shared].start if shared < len(position.history) else position.offset
-            for position in (self, other)
-        ]
+        ends = []
+        for position in (self, other):
+            has_branched = shared < len(position.history)
+            ends.append(position.history[shared].start if has_branched else position.offset)
         return min(ends)
 
 

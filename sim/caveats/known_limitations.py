@@ -83,6 +83,10 @@ def complete_records(cluster: Cluster) -> list[Record]:
     return [*records[:-1], replace(_qualify_end(cluster, records), idle_faults=idle_faults)]
 
 
+def _is_stale_write(record: Record) -> bool:
+    return type(record) is WriteReachedStore and record.is_stale
+
+
 def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
     """Return the last record with the `deviations` and `notes`."""
     topology = cluster.topology
@@ -96,8 +100,7 @@ def _qualify_end(cluster: Cluster, records: Sequence[Record]) -> RunEnded:
             hides = None if limitation.name in scenario.accept else limitation.hides
             remedy = None if limitation.remedy is None else tuple(limitation.remedy.items())
             met.setdefault(limitation.name, MetLimitation(limitation.name, limitation.warning, hides, remedy))
-    judged = records if topology.group.resources else ()  # only a store judges writes
-    has_stale_writes = any(type(record) is WriteReachedStore and record.is_stale for record in judged)
+    has_stale_writes = bool(topology.group.resources) and any(map(_is_stale_write, records))
     start = get_start(records)
     notes: list[str] = []
     if end.reason in ("duration", "no leader"):  # otherwise the user has chosen the end

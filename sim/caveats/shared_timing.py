@@ -113,12 +113,17 @@ def _advise(scenario: Scenario, fault: Fault, cycle_ns: int) -> str:
     advice = f"`at: {_write_seconds(earliest_ns)}..{_write_seconds(latest_ns)}`"
     if latest_ns >= scenario.duration_ns and not limits_share:
         advice += f" with `duration: {_write_seconds(scenario.duration_ns + cycle_ns)}`"
-    repairs_ns = [other.first_time[1] for other in scenario.faults if _is_repair(other)]
-    if scenario.liveness is not None:
-        repairs_ns.append(scenario.liveness.heal_at_ns)
-    if any(earliest_ns < repair_ns <= latest_ns for repair_ns in repairs_ns):
+    if _has_repair_between(scenario, earliest_ns, latest_ns):
         advice += ", and heal or restart only after that range"
     return advice
+
+
+def _has_repair_between(scenario: Scenario, earliest_ns: int, latest_ns: int) -> bool:
+    """Return whether a repair could come before a fault that is drawn from this range."""
+    repairs_ns = [fault.first_time[1] for fault in scenario.faults if _is_repair(fault)]
+    if scenario.liveness is not None:
+        repairs_ns.append(scenario.liveness.heal_at_ns)
+    return any(earliest_ns < repair_ns <= latest_ns for repair_ns in repairs_ns)
 
 
 def _write_seconds(duration_ns: int) -> str:

@@ -71,9 +71,9 @@ class Partition(Fault):
         first, *others = (group for group in _separate_nested(on.groups) if group)
         if self.partition[1:] == (_OTHERS,):
             return were(first, "partitioned from the others")
-        sides = [
-            name_nodes(side) if len(side) <= LISTED_MAX else f"{len(side)} other nodes" for side in others
-        ]
+        sides = []
+        for side in others:
+            sides.append(name_nodes(side) if len(side) <= LISTED_MAX else f"{len(side)} other nodes")
         return were(first, f"partitioned from {' and from '.join(sides)}")
 
     def touches(self, groups: tuple[Nodes, ...]) -> frozenset[AffectedPart]:

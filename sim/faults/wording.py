@@ -20,9 +20,11 @@ def in_words(value: object) -> str:
     if isinstance(value, Mapping) and "uniform" in value:
         return " to ".join(map(in_words, value["uniform"]))
     if isinstance(value, Mapping):
-        # The underscores of a request are part of it.
-        parts = {key: part if key == "request" else in_words(part) for key, part in value.items()}
-        return ", ".join(f"{in_words(key)} {part}" for key, part in parts.items())
+        phrases = []
+        for key, part in value.items():
+            shown = part if key == "request" else in_words(part)  # a request keeps its underscores
+            phrases.append(f"{in_words(key)} {shown}")
+        return ", ".join(phrases)
     if isinstance(value, list | tuple):
         return ", ".join(map(in_words, value))
     return str(value).replace("_", " ")

@@ -38,12 +38,14 @@ class LastContacts:
 
     def _record(self, node: str) -> None:
         links = self._world.network.links
-        servers = self._view.servers
-        directions = [{server: links[node, server].contact for server in servers if (node, server) in links}]
-        if self._needs_replies:
-            directions.append(
-                {server: links[server, node].contact for server in servers if (server, node) in links}
-            )
+        sent = {}
+        received = {}
+        for server in self._view.servers:
+            if (node, server) in links:
+                sent[server] = links[node, server].contact
+            if (server, node) in links:
+                received[server] = links[server, node].contact
+        directions = [sent, received] if self._needs_replies else [sent]
         now_ns = self._world.now
         contact_ns = min(
             now_ns, *(self._contact_before(node, contacts, now_ns + 1) for contacts in directions)

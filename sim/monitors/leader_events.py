@@ -202,7 +202,9 @@ class LeaderEvents:
     def _given_up_ns(self, requests: Sequence[_Request]) -> int:
         """Return when the last sender of these requests gave up, or the present if one is still waiting."""
         now = self._trace.now
-        deadlines = [now if request.deadline_ns is None else request.deadline_ns for request in requests]
+        deadlines = [request.deadline_ns for request in requests if request.deadline_ns is not None]
+        if len(deadlines) < len(requests):  # a sender waits for ever
+            return now
         return min(now, max(deadlines))
 
     def _stalled_until_given_up(self, node: str, term: int, requests: Sequence[_Request]) -> None:

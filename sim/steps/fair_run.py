@@ -141,15 +141,15 @@ class FairRun:
     def _find_next(self) -> tuple[float, Step | None]:
         """Return the next step and its true time, or no step if nothing will ever happen."""
         execution = self._execution
-        now_ns = self._execution.now_ns
+        now_ns = execution.now_ns
         for node in self._nodes:
             if node not in execution.world.processes:
                 return now_ns, Step("restart", node)
         timer = execution.next_timer(self._nodes)
         due_ns = execution.machines[timer[0]].due[timer[1]] if timer else inf
-        if self._in_flight and self._in_flight[0].sent_ns + self.latency_ns < due_ns:
-            if (delay_ns := self._in_flight[0].sent_ns + self.latency_ns - now_ns) > 0:
-                return now_ns, Step("wait", "", delay_ns)
+        if self._in_flight and (arrival_ns := self._in_flight[0].sent_ns + self.latency_ns) < due_ns:
+            if arrival_ns > now_ns:
+                return now_ns, Step("wait", "", arrival_ns - now_ns)
             return now_ns, self._in_flight.popleft().step
         if len(self.leaders) == 1 and self._needs_write() and now_ns >= self._next_request_ns:
             self._next_request_ns = now_ns + self.timer_ns // 2

@@ -69,8 +69,10 @@ class LostWrites(AnomalyChecker):
         finals = self._list_final_positions()
 
         def term_if_lost(write: _Confirmation) -> int | None:
-            is_kept = any(final.includes(position) for final in finals for position in write.positions)
-            return None if is_kept else write.term
+            for final in finals:
+                if any(map(final.includes, write.positions)):
+                    return None
+            return write.term
 
         for node, confirmations in self._confirmations.items():
             for term, group in groupby(confirmations, term_if_lost):

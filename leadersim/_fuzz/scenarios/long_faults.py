@@ -56,14 +56,13 @@ class Then(Enum):
 def list_long_cases(tolerates: Assumptions, has_servers: bool) -> list[tuple[Fragment, Then]]:
     """Return each long fault with what follows it. A search may end before the last ones."""
     faults = list_long_faults(tolerates, has_servers)
-    return [
-        *((fault, Then.FAIL_OVER if fault is CALM else Then.RECOVER) for fault in faults),
-        (CALM, Then.STAY),
-        (CALM, Then.RESTART),
-        (TOTAL_OUTAGE, Then.STAY),
-        *((fault, Then.FAIL_OVER) for fault in faults),
-        *((fault, Then.RESTART) for fault in faults),
-    ]
+    cases: list[tuple[Fragment, Then]] = []
+    for fault in faults:
+        cases.append((fault, Then.FAIL_OVER if fault is CALM else Then.RECOVER))
+    cases += [(CALM, Then.STAY), (CALM, Then.RESTART), (TOTAL_OUTAGE, Then.STAY)]
+    for then in (Then.FAIL_OVER, Then.RESTART):
+        cases += [(fault, then) for fault in faults]
+    return cases
 
 
 def choose_length(timeout_ns: int, events_per_ns: float) -> float:
