@@ -24,6 +24,7 @@ from sim.trace.records import (
     RunEnded,
     RunStarted,
     Started,
+    TokenSeen,
     WriteReachedStore,
 )
 
@@ -81,6 +82,7 @@ def split_brain() -> Result:
         LinksCut(5000 * MS, cut),
         NodeAssessed(5000 * MS, "n1", True, False, True),
         *_election("n2", 2, 5200),
+        TokenSeen(6000 * MS, "store", "n2", 2),
         WriteReachedStore(7000 * MS, "store", "n1", 1, True, 2),
         FaultEnded(8000 * MS, 0, "partition", ("n1", "n2", "n3")),
         LinksHealed(8000 * MS, cut),

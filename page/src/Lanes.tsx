@@ -54,7 +54,7 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
 function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
   const keys = new Map<string, ComponentChildren>();
   const order = ['leads', 'follows', 'campaigns', 'serves'], rank = ([, role, condition]: Part) => (condition ? order.length : order.indexOf(role));
-  for (const part of [...drawing.parts].sort((a, b) => rank(a) - rank(b) || a[4] - b[4])) {
+  for (const part of [...drawing.parts, ...storeInterruptions(drawing)].sort((a, b) => rank(a) - rank(b) || a[4] - b[4])) {
     const [, role, condition, leadership] = part;
     const name = condition || { leads: 'leader', follows: leadership < 0 ? 'not leading' : 'follower', campaigns: 'candidate', serves: 'leader of the servers', none: '' }[role];
     if (name !== 'not started' && !keys.has(name)) keys.set(name, <Segment x={0} to={22} y={7} part={part} thick={12} />);
@@ -242,19 +242,35 @@ function OldLeaderWrites({ g, drawing }: { g: Layout; drawing: Drawing }) {
   </>;
 }
 
-/** The store has the colour of its newest writer. Stale writes are red marks. */
+/** Return the periods in which the store was down or paused. */
+function storeInterruptions({ changes, resources, nodes, end }: Drawing): Part[] {
+  const conditions = changes.filter(([node, what]) => node === resources[0] && what === 'condition');
+  const parts = conditions.map(([, , from, condition], i): Part => [nodes.length, 'leads', String(condition), -1, from, conditions[i + 1]?.[2] ?? end]);
+  return parts.filter(([, , condition]) => condition);
+}
+
+/** The store has the colour of its newest writer, except while it is down. Stale writes are red marks. */
 function Store({ g, row, drawing, fenced }: { g: Layout; row: Row; drawing: Drawing; fenced?: boolean }) {
   const top = row.mid - 7;
   const stale = drawing.stale.filter(([, , target]) => target === drawing.resources[0]).map(([, at]) => at);
+  const interruptions = storeInterruptions(drawing);
   return (
     <g class="store">
       <Name g={g} row={row} />
       {drawing.owners.map(([leadership, from], i) => {
-        const x = g.x(from), to = g.x(drawing.owners[i + 1]?.[1] ?? drawing.end);
-        const token = drawing.tokens[leadership], label = token && fitting([`has seen token ${token}`, `token ${token}`], to - x - 8);
+        const x = g.x(from), to = g.x(drawing.owners[i + 1]?.[1] ?? drawing.end), interrupted = interruptions.find((part) => part[4] > from);
+        const token = drawing.tokens[leadership], label = token && fitting([`has seen token ${token}`, `token ${token}`], Math.min(to, g.x(interrupted?.[4] ?? drawing.end)) - x - 8);
         return <g key={from}>
           <rect x={x} width={Math.max(0, to - x)} y={top} height="14" fill={hue(leadership)} />
           {label && <text class="token" x={x + 6} y={row.mid + 4} style={{ fill: onHue(leadership) }}>{label}</text>}
+        </g>;
+      })}
+      {interruptions.map((part) => {
+        const [, , condition, , from, to] = part;
+        return <g key={from}>
+          <title>{`${row.name}: ${condition} ${formatPeriod(from, to, g.timeOfDay)}`}</title>
+          <rect x={g.x(from)} width={g.x(to) - g.x(from)} y={top} height="14" fill="var(--ground)" />
+          <Segment x={g.x(from)} to={g.x(to)} y={row.mid} part={part} thick={14} />
         </g>;
       })}
       <path class="stale-write" d={marks(g, stale, row.mid)} />

@@ -3,7 +3,7 @@
 
 export type Role = 'leads' | 'follows' | 'campaigns' | 'serves' | 'none';
 export type Part = [lane: number, role: Role, condition: string, leadership: number, from: number, to: number];
-export type Leadership = [lane: number, from: number, to: number];
+export type Leadership = [lane: number, from: number, to: number, term: number];
 /** One occurrence of a fault. `description` is the user's name for it, or ''. */
 export type Fault = [fault: number, noun: string, description: string, lanes: number[], from: number, to: number];
 /** A time window whose messages can be shown. Its button is at `at` in `row`; the row after the last node is the store. */
@@ -53,6 +53,7 @@ export interface Drawing {
   /** The processes that ended by themselves. */
   exits: [lane: number, at: number, reason: string][];
   parts: Part[];
+  /** When the store first accepted a write or a read from each leadership. */
   owners: [leadership: number, from: number][];
   faults: Fault[];
   roles: string[];

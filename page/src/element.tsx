@@ -23,7 +23,7 @@ function Embedded({ data }: { data: Data }) {
   const available = drawing.excerpts;
   const cue = useMemo(() => ({ from: open?.[2] ?? openingTime(data, data.animation) }), [open]);
   const lanes = <>
-    <Lanes drawing={drawing} fenced={data.refused.length > 0} open={open}
+    <Lanes drawing={drawing} fenced={data.tokens.length > 0 || data.refused.length > 0} open={open}
       onOpen={(excerpt) => setIndex(data.excerpts.indexOf(excerpt))} overlay={(g) => <FixedFaults g={g} drawing={data} />} />
     {messages && <ExcerptPanel key={index} drawing={data} excerpt={open} messages={messages} close={() => setIndex(-1)} />}
   </>;

@@ -17,7 +17,14 @@ from typing import TYPE_CHECKING, Any, Self
 
 from protocols.api import Handler, Host, NodeId, message, record
 from protocols.common.tcp import Connection, Connections
-from sim.trace.records import AnomalyDetected, AnomalyTotal, WritePending, WriteReachedStore, get_start
+from sim.trace.records import (
+    AnomalyDetected,
+    AnomalyTotal,
+    TokenSeen,
+    WritePending,
+    WriteReachedStore,
+    get_start,
+)
 from sim.workloads.registry import ExtraNode
 
 if TYPE_CHECKING:
@@ -216,6 +223,8 @@ def report_write(world: World, write: WriteReachedStore, fenced: bool) -> None:
         world.trace.add_event(write)
     else:
         world.trace.detail(write)
+    if write.accepted and write.term + write.term_offset > write.highest:
+        world.trace.add_observation(TokenSeen(write.at_ns, write.resource, write.node, write.term))
 
 
 def would_be_stale(world: World, write: WritePending) -> bool:
@@ -306,10 +315,12 @@ class Resource:
 
     def _record_read(self, node: NodeId, read: StoreRead) -> None:
         """Record a read. The leader will act on it, so any later write from an older term is stale."""
-        terms = self.checker.world.nodes[node].terms
-        rank = terms.rank(node, read.term)
-        self._highest_term = max(self._highest_term, rank)
-        self.checker.world.trace.emit("answered_leader", self.host.id, node, read.term)
+        world = self.checker.world
+        rank = world.nodes[node].terms.rank(node, read.term)
+        if rank > self._highest_term:
+            self._highest_term = rank
+            world.trace.add_observation(TokenSeen(world.now, self.host.id, node, read.term))
+        world.trace.emit("answered_leader", self.host.id, node, read.term)
         self.checker.on_read(rank)
 
     def _record_write(self, node: NodeId, write: StoreWrite, accepted: bool, result: object) -> None:

@@ -38,6 +38,7 @@ from sim.trace.records import (
     Record,
     Resumed,
     Started,
+    TokenSeen,
     Violated,
     WriteReachedStore,
     get_start,
@@ -313,8 +314,8 @@ def _draw_changes(facts: Facts, lane: _LaneNumbers) -> _Rows:
 
 def _draw_leaderships(facts: Facts, lane: _LaneNumbers) -> _Rows:
     """Yield a row for each of `leadership_numbers`. A node may have led several times in one term."""
-    for (node, _), spells in facts.leaderships_by_node_and_term.items():
-        yield [lane[node], _us(spells[0].from_ns), _us(spells[-1].to_ns)]
+    for (node, term), spells in facts.leaderships_by_node_and_term.items():
+        yield [lane[node], _us(spells[0].from_ns), _us(spells[-1].to_ns), term]
 
 
 def _draw_exits(facts: Facts, lane: _LaneNumbers) -> _Rows:
@@ -329,11 +330,11 @@ def _draw_parts(records: Sequence[Record], lane: _LaneNumbers) -> _Rows:
 
 
 def _draw_owners(facts: Facts, places: _Places) -> _Rows:
-    """Yield when each leadership became ready to serve."""
-    for ready in facts.of(ReadyToServe):
-        place = places.get((ready.node, ready.term))
-        if place is not None:
-            yield [place, _us(ready.at_ns)]
+    """Yield when the store first heard from each leadership, which can be long after its election."""
+    for seen in facts.of(TokenSeen):
+        place = places.get((seen.node, seen.term))
+        if place is not None and seen.resource in facts.start.resources[:1]:
+            yield [place, _us(seen.at_ns)]
 
 
 def _draw_faults(records: Sequence[Record], lane: _LaneNumbers) -> _Rows:

@@ -25,7 +25,7 @@ export function stateOf(recording: Recording, node: string, at: number, showsLog
     const isStore = drawing.resources.includes(node) || recording.writes.has(node);
     if (!isStore || !isRecorded) return { ...state, lines: [[condition || (isStore ? 'store' : 'client')]] };
     const writes = (recording.writes.get(node) ?? []).filter((write) => write[2] <= at);
-    return { ...state, writes, lines: storeLines(recording, writes) };
+    return { ...state, writes, lines: storeLines(recording, node, writes, at) };
   }
   const rate = Number(valueAt(recording, node, 'rate', at) ?? 1), committed = known('committed');
   const countdown = isRecorded ? countdownAt(recording, node, at) : undefined, left = countdown && timeLeft(recording, countdown, at);
@@ -77,13 +77,14 @@ function longest(recording: Recording, [, name]: Countdown): number {
   return scales.get(recording)!.get(name)!;
 }
 
-function storeLines({ drawing }: Recording, writes: Write[]): string[][] {
+function storeLines({ drawing }: Recording, node: string, writes: Write[], at: number): string[][] {
   const last = writes.at(-1), stale = writes.filter((write) => write[5]).length, rejected = writes.filter((write) => !write[4]).length;
-  if (!last) return [['no write yet']];
-  const verb = last[4] ? 'accepted' : 'rejected', lines = [[`${verb} from ${last[1]}`, `${verb}: ${last[1]}`, verb]];
-  const token = writes.reduce((highest, write) => Math.max(highest, write[3]), 0);
+  const verb = last?.[4] ? 'accepted' : 'rejected', lines = [last ? [`${verb} from ${last[1]}`, `${verb}: ${last[1]}`, verb] : ['no write yet']];
+  // A read also brings the store a token. A subscriber has only writes.
+  const seen = drawing.owners.findLast(([, from]) => from <= at);
+  const token = node === drawing.resources[0] ? seen && drawing.tokens[seen[0]] : writes.findLast((write) => write[4])?.[3];
   if (stale) lines.push([counted(stale, 'stale write'), `${stale} stale`]);
-  else if (drawing.tokens.length) lines.push([`has seen token ${token}`, `saw token ${token}`, `token ${token}`]);
+  else if (drawing.tokens.length && token !== undefined) lines.push([`has seen token ${token}`, `saw token ${token}`, `token ${token}`]);
   else if (rejected) lines.push([`${rejected} rejected`]);
   return lines;
 }

@@ -89,8 +89,8 @@ function flightsOf(drawing: Drawing, { nodes, kinds, messages, writes, from }: A
   return flights;
 }
 
-/** Return the last leadership that the sender of a write had begun when it arrived. One from the warm-up begins at 0. */
-export const writerOf = ({ leaderships, nodes }: Drawing, [, node, at]: Write) => leaderships.findLastIndex(([lane, from]) => nodes[lane] === node && from <= Math.max(0, at));
+/** Return the leadership in which a write was sent. Its sender may have been elected again before it arrived. */
+export const writerOf = ({ leaderships, nodes }: Drawing, [, node, , sentIn]: Write) => leaderships.findIndex(([lane, , , term]) => nodes[lane] === node && term === sentIn);
 
 const newestLeader = ({ leaderships, nodes }: Drawing, at: number): string | undefined => nodes[leaderships.findLast(([, from]) => from <= at)?.[0] ?? -1];
 

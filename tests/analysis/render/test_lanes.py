@@ -24,7 +24,16 @@ from analysis.render.lanes.messages import HIDDEN, messages
 from leadersim import run
 from protocols.api import MS
 from sim.trace.files import read
-from sim.trace.records import AnomalyDetected, FsyncCompleted, Message, Record, SaveStarted, TimerFired
+from sim.trace.records import (
+    AnomalyDetected,
+    FsyncCompleted,
+    Message,
+    Record,
+    SaveStarted,
+    TimerFired,
+    TokenSeen,
+    WriteReachedStore,
+)
 from tests.support.paths import ROOT
 from tests.support.trace_files import write_trace
 
@@ -57,7 +66,7 @@ def test_a_drawing_has_what_happened_in_places_and_microseconds() -> None:
     """Failovers and stale writes match the analysis, and each election has an excerpt."""
     found = build_drawing(split_brain().metrics)
 
-    assert found["leaderships"] == [[0, 150_000, 8_010_000], [1, 5_250_000, 10_000_000]]
+    assert found["leaderships"] == [[0, 150_000, 8_010_000, 1], [1, 5_250_000, 10_000_000, 2]]
     assert found["stale"] == [[0, 7_000_000, "store"]]
     assert [title for *_, title, _ in found["excerpts"]] == [
         "How n1 was elected",
@@ -201,3 +210,38 @@ def test_a_deposed_leader_does_not_follow_itself() -> None:
 
     assert followed
     assert all(drawn["leaderships"][number][0] != lane for lane, number in followed if number >= 0)
+
+
+def test_the_store_shows_a_token_only_once_a_request_has_brought_it() -> None:
+    """The old leader keeps its client for seconds, and so long its successor has nothing to ask the store."""
+    traced = run("comparison/partitioned-with-drift", seed=13, protocol="lease", trace="full")
+    untraced = run("comparison/partitioned-with-drift", seed=13, protocol="lease")
+    _, successor = traced.metrics.facts.leaderships
+    sent = traced.messages
+    requests = sent[(sent["source"] == successor.node) & sent["type"].isin(["StoreRead", "StoreWrite"])]
+    arrival_s = requests["time"].min()
+    assert arrival_s > successor.from_ns / 1e9 + 3
+
+    for result in (traced, untraced):
+        first, (leadership, seen_us) = build_drawing(result.metrics)["owners"]
+        assert (first, leadership) == ([0, 0], 1)
+        assert arrival_s - 1e-6 <= seen_us / 1e6 < arrival_s + 0.01  # the store saves the token first
+
+
+def test_the_store_also_sees_a_token_in_a_read() -> None:
+    """A new scheduler first asks which jobs have run. From then on, the old one is fenced."""
+    result = run("12-job-scheduler", trace="full", overrides={"workload.fenced": True})
+    drawn = build_drawing(result.metrics)
+    writes = [record for record in result.details if type(record) is WriteReachedStore]
+    first_write_us = min(write.at_ns for write in writes if write.term == 2) // 1000
+    _, (_, seen_us) = drawn["owners"]
+
+    assert drawn["leaderships"][1][1] < seen_us < first_write_us
+
+
+def test_a_trace_without_the_tokens_of_the_store_leaves_its_lane_empty() -> None:
+    """Earlier versions saved such traces. An election says nothing about what the store has seen."""
+    example = split_brain()
+    example.records = [record for record in example.records if type(record) is not TokenSeen]
+
+    assert build_drawing(example.metrics)["owners"] == []
