@@ -47,7 +47,15 @@ from analysis.plots.style import (
     tint,
     truncate,
 )
-from analysis.render.lanes import LaneSegment, first_anomalies, list_fault_occurrences, outages, parts, roles
+from analysis.render.lanes import (
+    LaneSegment,
+    find_shown_end_ns,
+    first_anomalies,
+    list_fault_occurrences,
+    outages,
+    parts,
+    roles,
+)
 from analysis.render.lanes.data import Period
 from analysis.tables.per_run import Source, sweeps
 from protocols.api import SECOND
@@ -66,6 +74,7 @@ _ROLES = {
 }
 _GREEN = "#2e9e4f"
 _MAX_CLOCK_TICKS = 6
+_END = "end of the scenario"
 
 
 @apply_style
@@ -133,7 +142,8 @@ def lanes(source: Source, *, ax: Axes | None = None) -> Axes:
     set_title(
         ax, f"{truncate(start.title or start.scenario, 60)}, {truncate(start.protocol)}, seed {start.seed}"
     )
-    legend_below(ax, _build_legend(segments, facts))
+    ends = [line for line in ax.lines if line.get_label() == _END]
+    legend_below(ax, [*_build_legend(segments, facts), *ends])
     notes = [f"{'; '.join(roles(run.records))}. The colour changes with each new leader or term."]
     if (total := found[0]._summary.runs) > 1:
         notes.append(f"Only the worst of {format_count(total, 'run')} is shown.")
@@ -216,7 +226,7 @@ def _build_service_row(metrics: Metrics) -> _Row:
     end_s = _seconds(facts.duration_ns)
     availability = metrics["availability"]
     total = "" if availability is None else f"{format_time_share(availability)} available"
-    if total and facts.duration_ns > facts.availability.to_ns:  # the time axis includes the extension
+    if total and find_shown_end_ns(facts) > facts.availability.to_ns:  # the time axis includes the extension
         total += f"\nuntil {format_duration(facts.availability.to_ns)}"
     if facts.first_leader_ns is None:
         (band,) = outages(facts)
@@ -296,13 +306,14 @@ def _draw_behind_nodes(ax: Axes, faults: Sequence[_Row], nodes: int, facts: Fact
 
 def _draw_time_axis(ax: Axes, facts: Facts) -> None:
     """Set up the x axis, whose data are seconds since the start. A run with a `start` gets times of day."""
-    ax.set(xlim=(0, _seconds(facts.duration_ns) or 1), xlabel="time (s)")
+    end_ns = find_shown_end_ns(facts)
+    ax.set(xlim=(0, _seconds(end_ns) or 1), xlabel="time (s)")
+    if end_ns > facts.start.duration_ns:
+        ax.axvline(_seconds(facts.start.duration_ns), color=grey(INK), lw=0.8, ls="--", label=_END)
     time_of_day_ns = facts.start.time_of_day_ns
     if time_of_day_ns is None:
         return
-    step_ns = next(
-        step for step in round_steps(on_clock=True) if step * _MAX_CLOCK_TICKS >= facts.duration_ns
-    )
+    step_ns = next(step for step in round_steps(on_clock=True) if step * _MAX_CLOCK_TICKS >= end_ns)
     ax.xaxis.set_major_locator(MultipleLocator(step_ns / SECOND, offset=-time_of_day_ns % step_ns / SECOND))
     ax.xaxis.set_major_formatter(
         lambda at_s, _: format_time_of_day(time_of_day_ns + at_s * SECOND, decimals=0)

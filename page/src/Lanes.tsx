@@ -23,6 +23,7 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
     <Patterns />
     {g.victims.map(({ y, height, harms }) => harms.length > 0 && <rect key={y} class="harmed" x={g.left} width={g.x(g.end) - g.left} y={y} height={height} />)}
     <Axis g={g} />
+    {drawing.duration < drawing.end && <path class="scenario-end" d={`M${g.x(drawing.duration)} ${g.top}V${g.bottom + 3}`} />}
     <Captions g={g} />
     <Annotations g={g} drawing={drawing} />
     {open && <rect class="window" x={g.x(open[2]) - 2} width={g.x(open[3]) - g.x(open[2]) + 4} y={g.top} height={g.height - g.top} fill={excerptHue(open)} />}
@@ -66,6 +67,7 @@ function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
     ['write rejected by fencing', drawing.refused.length, <><path class="write-path" d="M11 0v11" /><path class="fence" d="M0 12h22" /></>],
     ['fencing', fenced && drawing.resources.length, <path class="fence" d="M0 7h22" />],
     ['fault', drawing.faults.length, <rect x="1" y="1" width="20" height="12" rx="4" fill="none" stroke="var(--soft)" />],
+    ['end of the scenario', drawing.duration < drawing.end, <path class="scenario-end" d="M11 0v14" />],
     ['show messages', drawing.excerpts.length, <path d="M12.6 8.6l3 3M13.2 6.2a3 3 0 1 1 -6 0a3 3 0 1 1 6 0" fill="none" stroke="var(--ink)" stroke-width="1.5" />],
   ];
   return (

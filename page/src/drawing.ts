@@ -34,7 +34,10 @@ export interface Animation {
 }
 
 export interface Drawing {
+  /** Where the picture ends. The run may have been watched for longer, so periods can reach beyond it. */
   end: number;
+  /** The scenario's `duration`. The picture goes past it only if something happened then. */
+  duration: number;
   /** The time of day at which the run starts, since midnight, if the scenario has a `start`. */
   time_of_day: number | null;
   digest: string;

@@ -99,7 +99,7 @@ export function layout(drawing: Drawing, width: number): Layout {
   const affected = victimsOf(drawing), hasStore = drawing.resources.length > 0;
   const names = hasStore ? [...drawing.nodes, affected[0].name] : drawing.nodes;
   const { left, namesAbove } = margin([...names, ...affected.map(({ name }) => name)], width);
-  const scale = (width - left - right) / drawing.end, x = (us: number) => left + us * scale;
+  const scale = (width - left - right) / drawing.end, x = (us: number) => left + Math.min(us, drawing.end) * scale;
   const rows: Row[] = [];
   let y = top;
   names.forEach((name, i) => {

@@ -77,6 +77,7 @@ def _lay_out_legend(drawing: dict[str, Any]) -> Iterator[tuple[str, int, int]]:
     ]
     names += ["stale write"] if drawing["stale"] else []
     names += ["write rejected by fencing"] if drawing["refused"] else []
+    names += ["end of the scenario"] if drawing["duration"] < drawing["end"] else []
     x, line = LEFT, 0
     for name in names:
         width = 52 + (CHARACTER - 1) * len(name)

@@ -11,6 +11,7 @@ import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass, replace
+from math import inf
 from operator import attrgetter
 from typing import Any, Literal, Protocol
 
@@ -20,7 +21,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.fault_history import fault_spans
 from analysis.measures.leaderships import Leadership, find_leaderships
 from analysis.measures.metrics import Metrics
-from analysis.measures.state_history import end_ns, nodes_of, state_spans
+from analysis.measures.state_history import nodes_of, state_spans
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.finding import CODE_OF_ANOMALY, Finding, violation_code
 from sim.trace.records import (
@@ -30,9 +31,12 @@ from sim.trace.records import (
     ClockChanged,
     Crashed,
     Exited,
+    FaultEnded,
+    FaultStarted,
     LeaderKnown,
     LinksCut,
     LinksHealed,
+    LostLeadership,
     Paused,
     ReadyToServe,
     Record,
@@ -72,10 +76,11 @@ def leadership_numbers(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
     return {leadership: number for number, leadership in enumerate(distinct)}
 
 
-def parts(records: Sequence[Record]) -> list[LaneSegment]:
+def parts(records: Sequence[Record], until_ns: float = inf) -> list[LaneSegment]:
     """Return the segments of all contenders and servers, node by node and in time order from 0.
 
-    A follower belongs to the last leader that it heard of, until it campaigns, leads or crashes.
+    A follower belongs to the last leader that it heard of, until it campaigns, leads or crashes. Segments
+    that begin at `until_ns` or later are left out.
     """
     places = leadership_numbers(find_leaderships(records))
     heard: dict[str, list[tuple[int, int]]] = {}
@@ -97,7 +102,8 @@ def parts(records: Sequence[Record]) -> list[LaneSegment]:
         segments += _split(
             LaneSegment(span.node, role, condition, leadership, span.from_ns, span.to_ns), known
         )
-    return [replace(part, from_ns=max(0, part.from_ns)) for part in segments if part.to_ns > 0]
+    shown = [part for part in segments if part.to_ns > 0 and part.from_ns < until_ns]
+    return [replace(part, from_ns=max(0, part.from_ns)) for part in shown]
 
 
 _ROLES: dict[str, tuple[Role, Condition]] = {
@@ -192,6 +198,29 @@ def outages(facts: Facts) -> list[OutageBand]:
     return bands
 
 
+_CHANGES = (BecameLeader, LostLeadership, FaultStarted, FaultEnded, Crashed, Started, Resumed, TokenSeen)
+"""The events for which a timeline goes on past the scenario's `duration`, besides outages and damage."""
+
+
+def find_shown_end_ns(facts: Facts) -> int:
+    """Return where a timeline ends: at the scenario's `duration`, or soon after the last thing that happened.
+
+    A run goes on after its `duration`, to watch its last fault or to wait for a leader. That can take ten
+    minutes, and would squeeze a scenario of 30 s into the first twentieth of the picture.
+    """
+    records = facts.run.records
+    times_ns = [record.at_ns for record in records if isinstance(record, _CHANGES)]
+    times_ns += [mark.at_ns for mark in (*facts.stale_writes, *facts.rejected_writes, *_anomalies(records))]
+    times_ns += [incident.to_ns for incident in facts.split_brain]
+    for outage in facts.outages:
+        times_ns.append(outage.to_ns if outage.recovered else outage.from_ns)
+    last_ns = max(times_ns, default=0)
+    end_ns = facts.start.duration_ns
+    if last_ns > end_ns:
+        end_ns = last_ns + last_ns // 10  # leaves room to see what followed
+    return min(end_ns, max(0, facts.duration_ns))
+
+
 # Faults ------------------------------------------------------------------------------------------
 
 
@@ -258,11 +287,13 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
     lane = {node: place for place, node in enumerate(nodes)}
     places = leadership_numbers(facts.leaderships)
     writes = facts.of(WriteReachedStore)
+    end_ns = find_shown_end_ns(facts)
     tokens = []
     if start.has_fenced_store:
         tokens = [str(term) for _, term in places]
     return {
-        "end": max(1, _us(end_ns(records))),
+        "end": max(1, _us(end_ns)),
+        "duration": _us(start.duration_ns),
         "time_of_day": None if start.time_of_day_ns is None else _us(start.time_of_day_ns),
         "digest": facts.run.digest,
         "nodes": nodes,
@@ -275,7 +306,7 @@ def build_drawing(metrics: Metrics) -> dict[str, Any]:
         "leaderships": list(_draw_leaderships(facts, lane)),
         "tokens": tokens,
         "exits": list(_draw_exits(facts, lane)),
-        "parts": list(_draw_parts(records, lane)),
+        "parts": list(_draw_parts(parts(records, end_ns), lane)),
         "owners": list(_draw_owners(facts, places)),
         "faults": list(_draw_faults(records, lane)),
         "roles": roles(records),
@@ -324,8 +355,8 @@ def _draw_exits(facts: Facts, lane: _LaneNumbers) -> _Rows:
             yield [lane[exited.node], _us(exited.at_ns), exited.reason]
 
 
-def _draw_parts(records: Sequence[Record], lane: _LaneNumbers) -> _Rows:
-    for part in parts(records):
+def _draw_parts(segments: Sequence[LaneSegment], lane: _LaneNumbers) -> _Rows:
+    for part in segments:
         yield [lane[part.node], part.role, part.condition, part.leadership, *_times(part)]
 
 

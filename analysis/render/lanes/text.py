@@ -3,18 +3,18 @@
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
-from dataclasses import dataclass, replace
+from dataclasses import dataclass
 from itertools import groupby, pairwise
 
 from analysis.formatting import fill_lines, format_duration, format_tick, format_time_of_day, round_steps
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
-from analysis.measures.state_history import end_ns, nodes_of
+from analysis.measures.state_history import nodes_of
 from analysis.render.faults import is_told_by
 from analysis.render.finding import violation_code
-from analysis.render.lanes import NOBODY, LaneSegment, parts, roles
-from sim.trace.records import FaultEnded, FaultStarted, LinksCut, Record, Violated, get_start
+from analysis.render.lanes import NOBODY, LaneSegment, find_shown_end_ns, parts, roles
+from sim.trace.records import FaultStarted, LinksCut, Record, Violated
 
 
 @dataclass(frozen=True, slots=True)
@@ -76,11 +76,6 @@ class Scale:
     columns: int
     time_of_day_ns: int | None = None  # of the start of the run
 
-    @classmethod
-    def of(cls, records: Sequence[Record], columns: int) -> Scale:
-        """Return the scale that covers a whole run, up to the time at which it actually ended."""
-        return cls(max(0, end_ns(records)), columns, get_start(records).time_of_day_ns)
-
     def column(self, at_ns: int) -> int:
         """Return the column of a time. The end of the run falls into the last, and a warm-up the first."""
         return min(self.columns - 1, max(0, at_ns) * self.columns // max(1, self.end_ns))
@@ -90,7 +85,7 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
     """Return the cells of each contender and server, one per column."""
     empty = len(STATES) - 1, NOBODY
     by_node = {node: [empty] * scale.columns for node in nodes_of(records)}
-    for part in parts(records):
+    for part in parts(records, scale.end_ns):
         cells = by_node[part.node]
         cell = (_rank(part), part.leadership)
         for column in range(scale.column(part.from_ns), scale.column(part.to_ns - 1) + 1):
@@ -215,6 +210,25 @@ def time_axis(scale: Scale) -> str:
     return "".join(ruler).rstrip()
 
 
+def _mark_end(axis: str, scale: Scale, duration_ns: int) -> str:
+    """Write the end of the scenario into an axis that goes past it, in place of the ticks that are too close.
+
+    >>> _mark_end("|0s  |5s  |10s |15s |20s", Scale(25, 25), 12)
+    '|0s  |5s    |end    |20s'
+    """
+    if scale.end_ns <= duration_ns:
+        return axis
+    label = "|end"
+    start = scale.column(duration_ns)
+    if start + len(label) > scale.columns:
+        label = "end|"
+        start -= len(label) - 1
+    before = axis[:start].rpartition(" ")[0]
+    after = axis[start + len(label) :].partition(" ")[2]
+    marked = before.ljust(start) + label
+    return (marked + after.rjust(len(axis) - len(marked))).rstrip()
+
+
 def _label(at_ns: int, scale: Scale) -> str:
     if scale.time_of_day_ns is None:
         return "|" + format_tick(at_ns, scale.end_ns)
@@ -249,10 +263,8 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
         names.append("faults")
         faults = [_fit_to_interruptions(span, facts) for span in facts.faults]
     margin = max(map(len, names)) + 2
-    scale = Scale.of(records, min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1)))
-    left_out_ns = _measure_vain_wait_ns(facts)
-    if left_out_ns:
-        scale = replace(scale, end_ns=facts.start.duration_ns)
+    columns = min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1))
+    scale = Scale(find_shown_end_ns(facts), columns, facts.start.time_of_day_ns)
     by_node = lanes(records, scale)
     marks = _mark_problems(facts, scale)
 
@@ -260,7 +272,7 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
     for row in fault_rows(faults, scale, "─" if unicode else "-"):
         yield [(label.ljust(margin), ""), (row, "yellow")]
         label = ""
-    yield [(" " * margin + time_axis(scale), "dim")]
+    yield [(" " * margin + _mark_end(time_axis(scale), scale, facts.start.duration_ns), "dim")]
     for node, lane in list(by_node.items())[:LANES_MAX]:
         yield [(node.ljust(margin), ""), *_draw_lane(lane, unicode)]
     if len(by_node) > LANES_MAX:
@@ -271,27 +283,11 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
     yield from _legend(_explain_symbols(by_node, marks, unicode), width)
     if len(named := roles(records)) > 1:
         yield from _legend(named, width)
-    if left_out_ns:
+    left_out_ns = facts.duration_ns - scale.end_ns
+    if left_out_ns > 0 and facts.ends_in_outage:
         yield [(f"The run then waited {format_duration(left_out_ns)} for a leader, in vain.", "dim")]
     for key in fault_keys(faults, records):
         yield [(key, "")]
-
-
-def _measure_vain_wait_ns(facts: Facts) -> int:
-    """Return how long a run went on past its duration, if it had no leader and no fault began or ended.
-
-    That wait can take ten minutes, and would squeeze a scenario of 30 s into the first three columns.
-    """
-    duration_ns = facts.start.duration_ns
-    timeline = facts.timeline
-    if not timeline.ends_in(timeline.unclaimed):
-        return 0
-    vacant_since_ns, _ = timeline.unclaimed[-1]
-    fault_times_ns = [record.at_ns for record in facts.of(FaultStarted)]
-    fault_times_ns += [record.at_ns for record in facts.of(FaultEnded)]
-    if max([vacant_since_ns, *fault_times_ns]) >= duration_ns:
-        return 0
-    return max(0, facts.duration_ns - duration_ns)
 
 
 def _draw_lane(lane: Sequence[Cell], unicode: bool) -> Line:

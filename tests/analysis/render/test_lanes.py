@@ -21,7 +21,8 @@ from analysis.render.lanes import (
     roles,
 )
 from analysis.render.lanes.messages import HIDDEN, messages
-from leadersim import run
+from analysis.render.lanes.text import plain_picture
+from leadersim import Result, plots, run
 from protocols.api import MS
 from sim.trace.files import read
 from sim.trace.records import (
@@ -245,3 +246,43 @@ def test_a_trace_without_the_tokens_of_the_store_leaves_its_lane_empty() -> None
     example.records = [record for record in example.records if type(record) is not TokenSeen]
 
     assert build_drawing(example.metrics)["owners"] == []
+
+
+def crash_raft_leader(at: str, nodes: int = 3) -> Result:
+    """Return a run of 10 s, whose elections take 1 to 2 s."""
+    protocol = {"name": "raft", "nodes": nodes, "timeout": "1s"}
+    return run({"duration": "10s", "protocol": protocol, "faults": [{"at": at, "crash": "leader"}]})
+
+
+def test_a_watch_in_which_nothing_happened_is_not_drawn() -> None:
+    """The lesson lasts 16 s, and its crashed node is back at 13.5 s."""
+    result = run("02-zookeeper", overrides={"faults": [{"at": "5.5s", "crash": "leader", "for": "8s"}]})
+    assert result.metrics.facts.duration_ns > 30_000 * MS
+
+    drawn = build_drawing(result.metrics)
+    axis, *_, legend = plain_picture(result.metrics.facts).splitlines()
+    assert drawn["end"] == drawn["duration"] == 16_000_000
+    assert "end" not in axis
+    assert "in vain" not in legend
+    assert plots.lanes(result).get_xlim() == (0, 16)
+
+
+def test_an_election_after_the_end_is_drawn_and_the_end_is_marked() -> None:
+    result = crash_raft_leader("9.9s")
+    (outage,) = result.metrics.facts.outages
+    drawn = build_drawing(result.metrics)
+    axis, lane, *_ = plain_picture(result.metrics.facts).splitlines()
+
+    assert drawn["duration"] == 10_000_000 < outage.to_ns // 1000 < drawn["end"]
+    margin = len("n1  ")
+    assert axis.index("|end") - margin == (len(lane) - margin) * 10_000_000 // drawn["end"]
+    ax = plots.lanes(result)
+    assert "end of the scenario" in [line.get_label() for line in ax.lines]
+
+
+def test_a_vain_wait_for_a_leader_is_not_drawn() -> None:
+    """One of two nodes is no majority."""
+    result = crash_raft_leader("5s", nodes=2)
+    assert result.metrics.facts.duration_ns > 10_000 * MS
+
+    assert build_drawing(result.metrics)["end"] == 10_000_000

@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 from analysis.measures.state_history import STATES as NAMES
+from analysis.measures.state_history import end_ns
 from analysis.render.lanes.text import STATES, Scale, lanes, plain_picture, violations
 from sim.trace.records import (
     BecameLeader,
@@ -26,7 +27,7 @@ from tests.support.handmade_runs import assessed, elected
 
 def drawn(records: list[Record], columns: int = 10) -> dict[str, str]:
     """Return the lane of each node in ASCII."""
-    found = lanes(assessed(records), Scale.of(records, columns))
+    found = lanes(assessed(records), Scale(end_ns(records), columns))
     return {node: "".join(cell.state.plain for cell in cells) for node, cells in found.items()}
 
 
@@ -157,7 +158,7 @@ def test_violations_are_marked_once_per_column() -> None:
     records = violated()
     twice = [*records[:-1], records[-2], records[-1]]
 
-    assert violations(twice, Scale.of(twice, 10)) == [8]
+    assert violations(twice, Scale(end_ns(twice), 10)) == [8]
 
 
 @pytest.mark.parametrize(
