@@ -2,7 +2,8 @@
 import { useState } from 'preact/hooks';
 import { type Change, type CloseUp, type Countdown, type Drawing, type Excerpt, type Message, counted, excerptHue, formatDuration, formatInstant } from './drawing';
 import { Patterns, Segment, onActivate } from './Lanes';
-import { type Layout, layout, margin, textWidth, ticks, useWidth } from './layout';
+import { type Box, between, overlap } from './cluster/geometry';
+import { type Layout, layout, margin, shortened, textWidth, ticks, useWidth } from './layout';
 
 const WRITES = new Set(['StoreWrite', 'StoreReply']);
 
@@ -79,20 +80,29 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
   const y = (name: string) => top + 8 + participants.indexOf(name) * step;
   const height = top + participants.length * step - (timers.length ? 26 : 12);
   const longest = Math.max(...timers.map((timer) => deadlineOf(timer) - Math.max(timer[3], from)));
-  // Terms are written above a lane and timers below it. Of two labels that would overlap, the first is left out.
-  const annotations = participants.flatMap((name) => [
-    terms.filter(([node]) => node === name).map(([, , since, text]) => ({ kind: 'term', text: String(text), x: x(since), y: y(name) - 9 })),
-    timers.filter(([node]) => node === name).flatMap((timer) => {
-      const [, , , since, until] = timer, first = Math.max(since, from), left = deadlineOf(timer) - first;
-      const text = (since > from ? '↻' : '') + (left < 1e6 ? `${Math.round(left / 1000)} ms` : formatDuration(left));
-      return hasExpired(timer) && x(until) - x(first) < 30 ? [] : [{ kind: 'left', text, x: x(first), y: y(name) + 17 }];
-    }),
-  ].flatMap((labels) => labels.filter((label, i) => label.x + label.text.length * 6 < (labels[i + 1]?.x ?? Infinity))))
-    .map((label) => ({ ...label, x: Math.min(label.x + 3, width - label.text.length * 6) }));
-  const placed = annotations.map((label): [number, number] => [label.x + label.text.length * 3, label.y - 4]);
-  /** Return a position on a message's line where its label overlaps no other, if there is one. */
-  const labelPosition = (x1: number, y1: number, x2: number, y2: number, label: string) => [0.45, 0.6, 0.3, 0.75].map((t) => [x1 + (x2 - x1) * t, y1 + (y2 - y1) * t] as [number, number])
-    .find(([px, py]) => placed.every(([ax, ay]) => Math.abs(ax - px) > 8 + label.length * 6 || Math.abs(ay - py) > 12) && placed.push([px, py]));
+  const labels: (Box & { kind: string; text: string })[] = [];
+  /** Add a label at the first of its possible centres where it overlaps no other. Without one, it is left out. */
+  const addLabel = (kind: string, text: string, centres: (w: number) => [x: number, y: number][]) => {
+    const w = textWidth(text, 11, kind === 'left' ? 400 : 600);
+    const boxes = centres(w).map(([cx, cy]) => ({ x: Math.max(left + w / 2, Math.min(cx, width - w / 2)), y: cy, w: w + 6, h: 13 }));
+    const box = boxes.find((each) => !labels.some((other) => overlap(each, other)));
+    if (box) labels.push({ ...box, kind, text });
+  };
+  // Terms are written above a lane and timers below it. Of two that would overlap, the later one stays.
+  for (const [node, , since, term] of [...terms].reverse()) {
+    if (participants.includes(node) && term) addLabel('term', String(term), (w) => [[x(Math.max(since, from)) + 3 + w / 2, y(node) - 13]]);
+  }
+  for (const timer of [...timers].reverse()) {
+    const [node, , , since, until] = timer, first = Math.max(since, from), remaining = deadlineOf(timer) - first;
+    const text = (since > from ? '↻' : '') + (remaining < 1e6 ? `${Math.round(remaining / 1000)} ms` : formatDuration(remaining));
+    const isNearlyOver = hasExpired(timer) && x(until) - x(first) < 30;
+    if (participants.includes(node) && !isNearlyOver) addLabel('left', text, (w) => [[x(first) + 3 + w / 2, y(node) + 13]]);
+  }
+  messages.forEach(([source, target, type, label, outcome, sent, arrived], i) => {
+    const isOfInterest = chain.length ? chain.includes(i) : source === focus || target === focus || WRITES.has(type);
+    const along = [0.45, 0.6, 0.3, 0.75].map((share) => between([x(sent), y(source)], [x(arrived), y(target)], share));
+    if (outcome === 'delivered' && isOfInterest) addLabel('', shortened(label, width - left), () => along.filter(([cx]) => cx >= left));
+  });
   return (
     <svg width={width} height={height} role="group" aria-label="Messages" onClick={() => pick(-1)}>
       <Patterns />
@@ -115,11 +125,10 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
         </g>
       </g>)}
       <g clip-path="url(#within)">{messages.map((m, i) => {
-        const [source, target, type, label, outcome, sent, arrived] = m;
+        const [source, target, , label, outcome, sent, arrived] = m;
         const lost = outcome !== 'delivered', x1 = x(sent), y1 = y(source), down = y(target) > y1 ? 1 : -1;
         const [x2, y2] = lost ? [x1 + 11, y1 + 14 * down] : [x(arrived), y(target)];
         const dim = chain.length > 0 && !chain.includes(i), involved = source === focus || target === focus;
-        const place = !lost && !dim && (involved || chain.length > 0 || WRITES.has(type)) && labelPosition(x1, y1, x2, y2, label);
         const select = () => pick(i);
         return (
           <g key={i} class={`message ${lost ? 'lost' : ''} ${dim ? 'dim' : ''} ${i === shown || chain.includes(i) ? 'lit' : ''}`}
@@ -128,13 +137,13 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
             onClick={(e) => { e.stopPropagation(); select(); }} onKeyDown={onActivate(select)}>
             <line class="hit-area" x1={x1} y1={y1} x2={x2} y2={y2} /><line x1={x1} y1={y1} x2={x2} y2={y2} />
             {lost ? <path d={`M${x2 - 3} ${y2 - 3}l6 6m0 -6l-6 6`} /> : <circle cx={x2} cy={y2} r="2.4" />}
-            {place && <text x={place[0]} y={place[1] + 3.5} text-anchor="middle">{label}</text>}
           </g>
         );
       })}</g>
       {timers.filter(hasExpired).map(([node, name, , , until]) => participants.includes(node) &&
         <path class="expired" d={`M${x(until)} ${y(node) - 7}l7 7l-7 7l-7 -7z`}><title>{`The ${name} of ${node} ran out`}</title></path>)}
-      {annotations.map(({ kind, text, ...place }) => <text class={`annotation ${kind}`} {...place}>{text}</text>)}
+      {/* These come last, so that no line strikes them out. */}
+      {labels.map((label) => <text class={`annotation ${label.kind}`} x={label.x} y={label.y + 4} text-anchor="middle">{label.text}</text>)}
     </svg>
   );
 }

@@ -3,7 +3,10 @@ import type { Drawing } from './drawing';
 import { formatDuration, formatPeriod } from './drawing';
 import { type Layout, fitting } from './layout';
 
-export interface FaultSpan { lanes: number[]; from: number; to: number; what: string; missed?: boolean }
+export interface FaultSpan { lanes: number[]; from: number; to: number; what: string; missed?: boolean; isSelected?: boolean }
+
+/** The width in pixels that the button to remove a selected fault takes at its end. */
+const BUTTON = 20;
 
 /** Group adjacent lanes, so that they share one frame. */
 export function groups(lanes: number[]): [first: number, last: number][] {
@@ -16,30 +19,37 @@ export function groups(lanes: number[]): [first: number, last: number][] {
   return ranges;
 }
 
-/** Return how deeply a span is nested in others on its lanes, and the width available for its label. */
-function nesting(all: FaultSpan[], span: FaultSpan, g: Layout): { depth: number; room: number } {
+export const overlaps = (one: FaultSpan, other: FaultSpan) => one.from < other.to && one.to > other.from && one.lanes.some((lane) => other.lanes.includes(lane));
+
+/** Return how deeply a span is nested in others on its lanes, the width available for its label, and the names of those that share it. */
+function nesting(all: FaultSpan[], span: FaultSpan, g: Layout): { depth: number; room: number; shared: string[] } {
   const index = all.indexOf(span);
-  const others = all.filter((other, i) => i !== index && other.from < span.to && other.to > span.from && other.lanes.some((lane) => span.lanes.includes(lane)));
+  const others = all.filter((other, i) => i !== index && overlaps(other, span));
   const isOuter = (other: FaultSpan) => other.from < span.from || (other.from === span.from && all.indexOf(other) < index);
   const later = others.filter((other) => !isOuter(other)).map((other) => g.x(other.from));
+  const buttons = [span, ...others].filter(({ isSelected }) => isSelected).map(({ to }) => g.x(to) - BUTTON + 4);
+  // A fault that begins together with a later one has no room for a label of its own.
+  const isTwin = (other: FaultSpan) => isOuter(other) && other.from === span.from && other.lanes.join() === span.lanes.join();
   return {
+    shared: others.filter(isTwin).map(({ what }) => what),
     depth: Math.min(3, others.filter(isOuter).length),
-    room: Math.min(g.x(span.to), ...later) - g.x(span.from),
+    room: Math.min(g.x(span.to), ...later, ...buttons) - g.x(span.from),
   };
 }
 
 export interface Frame { x: number; w: number; y: number; h: number; label: string; labelY: number }
 
 /** Return the frames of a span, each with the longest label that fits. */
-export function frames(g: Layout, all: FaultSpan[], span: FaultSpan, taken = 0): Frame[] {
-  const { depth, room } = nesting(all, span, g), x = g.x(span.from), w = Math.max(3, g.x(span.to) - x);
+export function frames(g: Layout, all: FaultSpan[], span: FaultSpan): Frame[] {
+  const { depth, room, shared } = nesting(all, span, g), x = g.x(span.from), w = Math.max(3, g.x(span.to) - x);
   // The end of the run is not the end of a fault, so one that lasts until then shows no duration.
   const texts = [...(span.to < g.end ? [`${span.what} ${formatDuration(span.to - span.from)}`] : []), span.what, ...(span.missed ? ['missed'] : [])];
+  if (shared.length) texts.unshift([...new Set([...shared, span.what])].join(', '));
   return groups(span.lanes).map(([first, last]) => {
     const top = g.rows[first], low = g.rows[last], tall = top.height > 30;
     return {
       x, w, y: top.y + 2 + 3 * depth, h: low.y + low.height - top.y - 4 - 6 * depth, labelY: top.y + 15,
-      label: (tall && fitting(texts, room - 18 - taken)) || '',
+      label: (tall && fitting(texts, room - 18)) || '',
     };
   });
 }

@@ -5,6 +5,18 @@ from __future__ import annotations
 from collections.abc import Callable
 from typing import Any
 
+# The box of a text is higher than its letters, so boxes may share a few rows of pixels.
+_COLLISIONS = """elements => {
+  const shown = elements.filter((element) => getComputedStyle(element).opacity !== '0');
+  const boxes = shown.map((element) => [element.textContent, element.getBoundingClientRect()]);
+  const overlap = (a, b) =>
+    a.left < b.right && b.left < a.right && a.top + 3 < b.bottom && b.top + 3 < a.bottom;
+  return boxes.flatMap(([text, box], i) => [
+    ...(box.left < 0 || box.right > innerWidth ? [`${text} leaves the screen`] : []),
+    ...boxes.slice(i + 1).filter(([, other]) => overlap(box, other)).map(([other]) => `${text} / ${other}`),
+  ]);
+}"""
+
 
 class Page:
     """A page, with everything that it complained of and every address that it should not have asked for."""
@@ -36,3 +48,7 @@ class Page:
                 return
             self.page.wait_for_timeout(50)
         raise AssertionError(f"{self.url}: waited in vain")
+
+    def find_collisions(self, selector: str) -> list[str]:
+        """Return the labels, among the elements of a selector, that overlap another or leave the screen."""
+        return list(self.page.locator(selector).evaluate_all(_COLLISIONS))

@@ -255,3 +255,40 @@ def test_a_leader_from_the_warm_up_is_crashed_at_the_cursor(browser: Any, drifti
     assert cluster.nodes("down") == [old]
     cluster.step_to("runs out")
     assert left_s - 0.1 < 1.1 * cluster.at_s <= left_s  # a card rounds up to 0.1 s
+
+
+def test_the_log_keeps_up_with_the_clock(browser: Any, server: PlayServer) -> None:
+    """Long after the election there are only heartbeats, three per second."""
+    opened = Play(browser, server, RAFT, reduced_motion="reduce")
+    cluster, page = Cluster(opened), opened.page
+    page.get_by_role("slider", name="Time").fill("800")
+    cluster.loaded()
+    *events, last = page.locator(".log li").all()
+
+    assert cluster.at_s - 0.34 < float(last.locator("time").inner_text().removesuffix(" s")) <= cluster.at_s
+    assert len(events) == 3  # routine messages do not push them out
+
+
+@pytest.mark.parametrize("viewport", [PHONE, PROJECTOR], ids=["phone", "laptop"])
+@pytest.mark.parametrize("protocol", ["raft", "zookeeper"])
+def test_no_labels_collide_after_a_few_clicks(
+    browser: Any, server: PlayServer, protocol: str, viewport: dict[str, int]
+) -> None:
+    """The faults overlap. Each is selected in turn, and then the messages of each election are opened."""
+    setup = f"scenario=free-play&protocol={protocol}"
+    opened = Play(browser, server, setup, viewport=viewport, has_touch=viewport is PHONE)
+    page, digest = opened.page, opened.shown()
+    for tool in ("Pause", "Pause", "Partition"):
+        page.locator(".tool", has_text=tool).click()
+        digest = opened.shown(digest)
+
+    for fault in page.locator(".fault [role=slider]").all():
+        fault.focus()
+        assert opened.find_collisions(".lanes > svg :is(text, .remove circle:not(.hit-area))") == []
+    for zoom in page.locator(".zoom").all():
+        zoom.press("Enter")
+        page.get_by_role("region", name=zoom.get_attribute("aria-label")).locator(".axis").first.wait_for(
+            state="attached"
+        )
+        assert opened.find_collisions(".excerpt text") == []
+    assert opened.complaints == []

@@ -320,7 +320,7 @@ def test_a_message_leads_to_its_cause(browser: Any, server: PlayServer) -> None:
     """The magnifier shows an election; a click on an answer shows the question, and the timer before it."""
     opened = Play(browser, server, "seed=1&crash=leader@12:5")
     opened.page.get_by_role("button", name="was elected").last.click()
-    opened.page.locator(".message", has_text="vote granted").first.dispatch_event("click")
+    opened.page.get_by_role("button", name="vote granted").first.dispatch_event("click")
     text = opened.page.locator(".details")
 
     assert "timer “election”" in text.inner_text()

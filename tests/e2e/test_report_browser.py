@@ -54,7 +54,7 @@ def test_every_election_can_be_opened(browser: Any, file: Path) -> None:
     for title in titles:
         section.get_by_label("Show messages").select_option(label=title)
         assert title.endswith(section.locator(".excerpt h2").inner_text())
-        section.locator(".message", has_text="vote granted").first.dispatch_event("click")
+        section.get_by_role("button", name="vote granted").first.dispatch_event("click")
         assert "timer “election”" in section.locator(".details").inner_text()
     assert opened.complaints == []
 

@@ -5,7 +5,7 @@ import { type Animation, type Drawing, formatInstant, formatPeriod } from '../dr
 import { layout, useWidth } from '../layout';
 import { type Action, Cluster, type Editor } from './Cluster';
 import { SPEEDS, formatSpeed, paceOf, usualSpeed } from './pace';
-import { NO_ANIMATION, type RunEvent, record } from './recording';
+import { NO_ANIMATION, type Recording, lastRoutineMessage, record } from './recording';
 
 /** A request to move the cursor to `from`. With `to`, the run is played up to there. */
 export interface Cue { from: number; to?: number }
@@ -132,7 +132,7 @@ export function Player({ drawing, animation, cue, isOutdated, load, editor, reve
       </div>
       <div class="scene" ref={scene}>
         <Cluster recording={recording} placing={lastLoaded} pace={pace} at={at} editor={editing} onMenu={hold} />
-        <Log events={events} at={at} timeOfDay={drawing.time_of_day} isAnnounced={!isPlaying} />
+        <Log recording={recording} at={at} timeOfDay={drawing.time_of_day} isAnnounced={!isPlaying} />
         {editor && <p class="hint">{isRecorded ? 'Click a node to crash or pause it now, or a link to cut it.' : <b>Simulating the messages and timers…</b>}</p>}
         {!load && !isRecorded && <p class="hint">{to > from ? `This page has the messages and timers ${formatPeriod(from, to, drawing.time_of_day)}.` : 'This page has no messages or timers.'}</p>}
       </div>
@@ -145,13 +145,18 @@ const Icon = ({ path }: { path: string }) => <svg width="16" height="16" aria-hi
 
 const LOG_LINES = 3;
 
-/** The last events. A screen reader is told of them only when the user steps, since they come too quickly otherwise. */
-function Log({ events, at, timeOfDay, isAnnounced }: { events: RunEvent[]; at: number; timeOfDay: number | null; isAnnounced: boolean }) {
-  const count = events.findLastIndex((event) => event.at <= at) + 1, first = Math.max(0, count - LOG_LINES);
+/**
+ * The last events, and below them the last routine message since then, so that the log keeps up with the clock.
+ * A screen reader is told of them only when the user steps, since they come too quickly otherwise.
+ */
+function Log({ recording, at, timeOfDay, isAnnounced }: { recording: Recording; at: number; timeOfDay: number | null; isAnnounced: boolean }) {
+  const { events } = recording, count = events.findLastIndex((event) => event.at <= at) + 1, first = Math.max(0, count - LOG_LINES);
+  const lines = events.slice(first, count), routine = lastRoutineMessage(recording, lines.at(-1)?.at ?? -1, at);
+  if (routine) lines.push(routine);
   return (
     <ol class="log" aria-label="The last events" aria-live={isAnnounced ? 'polite' : 'off'}>
-      {events.slice(first, count).map((event, i) => (
-        <li key={first + i} class={event.at === events[count - 1].at ? 'latest' : ''}><time>{formatInstant(event.at, timeOfDay, 3)}</time><span>{event.text}</span></li>
+      {lines.map((line, i) => (
+        <li key={first + i} class={line.at === lines.at(-1)!.at ? 'latest' : ''}><time>{formatInstant(line.at, timeOfDay, 3)}</time><span>{line.text}</span></li>
       ))}
     </ol>
   );

@@ -161,8 +161,7 @@ function eventsOf(recording: Recording): RunEvent[] {
   const { drawing, animation, flights } = recording;
   const effects = [...faultEvents(drawing), ...roleEvents(recording)], told = new Set(effects.map(({ at }) => at));
   const events: RunEvent[] = [
-    ...flights.filter(({ isNew }) => isNew).map(({ source, target, label, outcome, arrived }) =>
-      ({ at: arrived, text: outcome in LOSSES ? `“${label}” from ${source} to ${nameOf(target)} ${LOSSES[outcome]}` : `“${label}” from ${nameOf(source)} reaches ${nameOf(target)}` })),
+    ...flights.filter(({ isNew }) => isNew).map(arrivalOf),
     ...countdownEvents(recording),
     ...drawing.faults.filter((fault) => !told.has(fault[4])).map(([, noun, description, , at]) => ({ at, text: `A fault begins: ${description || noun}` })),
     ...effects,
@@ -172,6 +171,21 @@ function eventsOf(recording: Recording): RunEvent[] {
       ({ at, text: victim ? `Problem at ${nameOf(victim)}: ${what}` : `Problem: ${what}` })),
   ];
   return events.filter(({ at }) => 0 <= at && at <= drawing.end).sort((a, b) => a.at - b.at);
+}
+
+function arrivalOf({ source, target, label, outcome, arrived }: Flight): RunEvent {
+  const from = `“${label}” from ${nameOf(source)}`;
+  return { at: arrived, text: outcome in LOSSES ? `${from} to ${nameOf(target)} ${LOSSES[outcome]}` : `${from} reaches ${nameOf(target)}` };
+}
+
+/** Return the last heartbeat, renewal or other message between two times. Those of clients would hide all others. */
+export function lastRoutineMessage({ flights }: Recording, after: number, at: number): RunEvent | undefined {
+  let last: Flight | undefined;
+  for (const flight of flights) {
+    if (flight.sent > at) break;
+    if (!flight.isMinor && flight.arrived > (last?.arrived ?? after) && flight.arrived <= at) last = flight;
+  }
+  return last && arrivalOf(last);
 }
 
 /** Unlike a name that the user chose, the default one of the store does not say what it is. */

@@ -2,7 +2,7 @@
 import type { ComponentChildren } from 'preact';
 import { formatInstant } from '../drawing';
 import { type Layout, textWidth } from '../layout';
-import { FixedFault, type FaultSpan, frames } from '../Faults';
+import { FixedFault, type FaultSpan, frames, overlaps } from '../Faults';
 import { onActivate } from '../Lanes';
 import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
 import { leaderAt, now, editFault as change, editSelected, remove, set } from './state';
@@ -78,7 +78,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
       <g role="slider" tabindex={0} aria-label={description} aria-valuetext={description} aria-valuenow={start} aria-valuemin={0} aria-valuemax={end}
         onKeyDown={key} onFocus={() => now().selected !== fault && set({ selected: fault })}>
         <title>{description}</title>
-        {frames(g, all, span, selected ? 20 : 0).map(({ x, w, y, h, label, labelY }) => (
+        {frames(g, all, span).map(({ x, w, y, h, label, labelY }) => (
           <g key={y}>
             <rect class="frame" x={x} width={w} y={y} height={h} rx={Math.min(8, w / 2)} onPointerDown={drag('body')} />
             {label && <text x={x + 9} y={labelY}>{label}</text>}
@@ -90,7 +90,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
         ))}
       </g>
       {selected && fault.kind === 'partition' && hasTargets && g.rows.map((row, lane) => row.kind === 'node' && !span.lanes.includes(lane) && (
-        <AddToPartition key={row.name} g={g} span={span} lane={lane} activate={() => change(fault, { at: start, who: [...names, row.name] })} />
+        <AddToPartition key={row.name} g={g} all={all} span={span} lane={lane} activate={() => change(fault, { at: start, who: [...names, row.name] })} />
       ))}
       {selected && span.lanes.map((lane) => {
         const cx = g.x(span.to) - 12, cy = g.rows[lane].y + 11;
@@ -117,12 +117,13 @@ function FaultButton({ kind, name, activate, children }: { kind: string; name: s
 }
 
 /** A button that adds another node to the selected partition. */
-function AddToPartition({ g, span, lane, activate }: { g: Layout; span: FaultSpan; lane: number; activate: () => void }) {
+function AddToPartition({ g, all, span, lane, activate }: { g: Layout; all: FaultSpan[]; span: FaultSpan; lane: number; activate: () => void }) {
   const row = g.rows[lane], x = g.x(span.from), w = g.x(span.to) - x, name = `Add ${row.name} to the partition`;
+  const isFree = !all.some((other) => overlaps(other, { ...span, lanes: [lane] }));
   return (
     <FaultButton kind="join" name={name} activate={activate}>
       <rect x={x} width={w} y={row.y + 3} height={row.height - 6} rx="8" />
-      <text x={x + w / 2} y={row.y + 16} text-anchor="middle">{w > textWidth(name, 12) + 12 ? name : '+'}</text>
+      {isFree && <text x={x + w / 2} y={row.y + 16} text-anchor="middle">{w > textWidth(name, 12) + 12 ? name : '+'}</text>}
     </FaultButton>
   );
 }

@@ -35,7 +35,7 @@ function Run({ state }: { state: State }) {
   const stage = useRef<HTMLDivElement>(null);
   const { start, setup, view, of, panel, selected, runs, animation } = state, { lesson } = start;
   const opening = useMemo(() => ({ from: openingTime(view, { from: 0, to: view.end }) }), [start]);
-  const shown = setup.faults.map((fault) => ({ fault, spans: spansOf(view, of, setup, fault) }));
+  const shown = setup.faults.map((fault) => ({ fault, spans: spansOf(view, of, setup, fault).map((span) => ({ ...span, isSelected: fault === selected })) }));
   const all = shown.flatMap(({ spans }) => spans);
   const results = <><Figures rows={view.answer.figures} /><Findings state={state} /></>;
   const controls = (
