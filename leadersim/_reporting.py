@@ -73,14 +73,16 @@ def _rerun(values: Mapping[str, Any], seed: int, trace: Level, trusted: Trusted)
 def report(source: Source, *, trusted: Trusted | None = None) -> str:
     """Return a self-contained HTML report on one run, many runs or a comparison.
 
-    The report on one run starts with the timeline and the verdict. It then describes what happened, how long
-    it lasted, and any safety violations. `Explanation.write` writes the same page, and adds what would have
-    prevented the problem. The report on many runs shows the verdict, the election time, split brain,
-    availability, the distributions of the times, and the worst run.
+    The report on one run starts with the timeline, any warnings and the verdict. The events and the results
+    follow. `Explanation.write` adds the cause, and what would have prevented the problem.
 
-    Metrics, settings and messages are in collapsed sections. For each run, the report includes the messages
-    of its most notable election or stale write. With trace level `full`, it also includes the messages of the
-    first 20 elections, and those leading up to the first violation of each invariant.
+    The report on many runs starts with the plot, any warnings and the verdict. A phone shows the table in
+    place of the plot. One timeline follows: of a run that did not pass, or else of the run with the longest
+    split brain, or else of the worst run.
+
+    The other runs, the metrics, the descriptions and the settings are in collapsed sections. For each run,
+    the report includes the messages of its most notable election or stale write. With trace level `full`, it
+    also includes those of the first 20 elections, and those before the first violation of each invariant.
 
     Args:
         source: A `Result`, a `Sweep`, a path that `read` accepts, or a list of these. Single results are

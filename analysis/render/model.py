@@ -27,7 +27,7 @@ def rank_of(status: str) -> int:
 
 @dataclass(frozen=True, slots=True)
 class Conclusion:
-    """The verdict of an answer: the last thing on a terminal, and the first on a page.
+    """The verdict of an answer: the last thing on a terminal. On a page it follows the picture.
 
     Attributes:
         status: A key of `LABELS`, which decides the colour.
@@ -72,7 +72,7 @@ class NextStep:
 
 @dataclass(frozen=True, slots=True)
 class Answer:
-    """What a command says. A terminal shows the attributes in this order; a page leads with the conclusion.
+    """What a command says. A terminal shows the attributes in this order; a page has `blocks` last.
 
     Attributes:
         title: The title of the scenario, or else its name.

@@ -1,1 +1,1 @@
-"""Reports as pages. `incident` words that of one run, and `page` assembles it or that of a sweep."""
+"""Reports as pages. `page` assembles that of one run or of a sweep, and `incident` words a post-mortem."""

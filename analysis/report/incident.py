@@ -1,4 +1,4 @@
-"""The page of one run, for someone who was not there. `run` and `explain` both write it.
+"""The post-mortem that `explain` writes of one run, for someone who was not there.
 
 It begins with the picture and the verdict. Four parts follow in plain words: what happened, for how long,
 what damage was done, and what would have prevented it. All else is folded away, except for warnings.
@@ -27,7 +27,6 @@ from analysis.measures.outages import Outage
 from analysis.render import (
     Answer,
     Block,
-    Code,
     Column,
     Conclusion,
     Finding,
@@ -39,7 +38,6 @@ from analysis.render import (
 )
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.faults import describe_accepted, name_fault
-from analysis.replay_command import ReplayCommand
 from analysis.summary.events import events_table
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import IF_INTENDED, TO_DECIDE
@@ -88,43 +86,31 @@ class IncidentAnalysis:
 
 
 def incident_page(
-    picture: Lanes,
-    answer: Answer,
-    details: Sequence[Block],
-    analysis: IncidentAnalysis | None = None,
-    *,
-    command: ReplayCommand | None = None,
+    picture: Lanes, answer: Answer, details: Sequence[Block], analysis: IncidentAnalysis
 ) -> Answer:
-    """Return the page of a run.
+    """Return the post-mortem of a run.
 
     Args:
         picture: The lanes of the run.
         answer: What its summary says, with the steps of the run.
         details: Further folded sections.
-        analysis: What `explain` has found out, if it has been asked.
-        command: The command that repeats the run, if there is one.
+        analysis: What `explain` has found out.
     """
     metrics = picture.metrics
     facts = metrics.facts
     findings = answer.findings
     happened = events_table(facts, _EVENTS_MAX, brief=True)
     happened = happened or [Paragraph("No fault was injected, and no leader was replaced.")]
-    if analysis is None:
-        prevention = list(_without_search(facts, findings, command))
-    else:
-        happened = [*happened, Section("Step by step", analysis.mechanism)]
-        prevention = list(analysis.prevention)
-        details = [*analysis.details, *details]
     blocks = [
-        Section("What happened", happened),
+        Section("What happened", [*happened, Section("Step by step", analysis.mechanism)]),
         Section("For how long", [*_downtime(metrics), *_notes(findings, _NOTES_ON_DOWNTIME)]),
         Section(
             "What damage was done", [*_describe_damage(metrics, findings), *_notes(findings, _NOTES_ON_HARM)]
         ),
-        Section("What would have prevented it", prevention),
+        Section("What would have prevented it", analysis.prevention),
         Section(
             "Details for engineers",
-            [*_for_engineers(facts, answer), *details, *_commands(answer.steps)],
+            [*_for_engineers(facts, answer), *analysis.details, *details, *_commands(answer.steps)],
             folded=True,
         ),
     ]
@@ -132,28 +118,21 @@ def incident_page(
         *(paragraph for paragraph in answer.subject if not paragraph.minor),
         Paragraph(_SIMULATION, minor=True),
     ]
-    warnings = [finding for finding in answer.listed if _qualifies_the_page(finding)]
+    warnings = [finding for finding in answer.listed if finding.is_serious and not _reports_damage(finding)]
     conclusion = answer.conclusion and _conclusion(answer.conclusion, metrics, analysis)
     fixes = [step for step in answer.steps if step.label in (TO_DECIDE, IF_INTENDED)]
     return Answer(answer.title, subject, (), blocks, warnings, conclusion, fixes, picture=picture)
 
 
-def _qualifies_the_page(finding: Finding) -> bool:
-    """Return whether a finding is a warning about this run, rather than about what else might happen."""
-    is_hypothetical = finding.is_broken_rule or finding.code == "safety-not-guaranteed"
-    return finding.is_serious and not (_reports_damage(finding) or is_hypothetical)
-
-
-def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: IncidentAnalysis | None) -> Conclusion:
-    """Return the verdict in the user's names, followed by the cause if that is known."""
+def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: IncidentAnalysis) -> Conclusion:
+    """Return the verdict in the user's names, followed by the cause."""
     sentences = [_in_own_names(verdict.finding, metrics) if verdict.finding else "", verdict.text]
     label = verdict.label
-    if analysis is not None:
-        if analysis.finding.code != (verdict.finding and verdict.finding.code):  # say whose cause it is
-            sentences.append(_subject(analysis.finding, metrics))
-        sentences.append(analysis.cause)
-        if verdict.status == "pass":  # an incident that is worth explaining is nothing that one passes
-            label = "CONCLUSION"
+    if analysis.finding.code != (verdict.finding and verdict.finding.code):  # say whose cause it is
+        sentences.append(_subject(analysis.finding, metrics))
+    sentences.append(analysis.cause)
+    if verdict.status == "pass":  # an incident that is worth explaining is nothing that one passes
+        label = "CONCLUSION"
     return Conclusion(verdict.status, label, " ".join(filter(None, sentences)))
 
 
@@ -285,28 +264,6 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
         duration = format_seconds(metrics["split_brain_time"] or 0)
         return f"For {duration}, more than one node acted as leader (split brain): {nodes}."
     return str(finding)
-
-
-# What would have prevented it -----------------------------------------------------------------------
-
-
-def _without_search(
-    facts: Facts, findings: Sequence[Finding], command: ReplayCommand | None
-) -> Iterator[Block]:
-    """Yield the command that searches for a remedy. One that was not tried may not help, so none is named."""
-    if not facts.outages and not any(map(_reports_damage, findings)):
-        yield Paragraph("This run had no outage and no damage, so there is nothing to prevent.")
-        return
-    text = "No fix has been tested yet."
-    if command:
-        yield Paragraph(
-            f"{text} This command searches for one, and writes a page with the cause, the fix and its cost:"
-        )
-        yield Code(command.format(facts.start.seed, "-o", "post-mortem.html", verb="explain"))
-    else:
-        yield Paragraph(
-            f"{text} `leadersim explain` searches for one, and reports the cause, the fix and its cost."
-        )
 
 
 # Details --------------------------------------------------------------------------------------------

@@ -1,16 +1,17 @@
-"""The HTML report: the answer of a command, with the timeline, the plots and the details of its worst run."""
+"""The HTML report: a picture, the verdict and one timeline. The other runs and the details are folded."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 from io import BytesIO
+from itertools import compress
 from typing import TYPE_CHECKING
 
 import yaml
 
 from analysis import plots
-from analysis.compare.comparison import Comparison
+from analysis.compare.cases import Cases
 from analysis.formatting import format_count
 from analysis.measures.election_time import TIMES
 from analysis.render import (
@@ -23,6 +24,7 @@ from analysis.render import (
     Paragraph,
     Plot,
     Section,
+    Severity,
     Table,
     html,
     rank_of,
@@ -32,7 +34,7 @@ from analysis.report.incident import IncidentAnalysis, incident_page
 from analysis.result import Result
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
-from analysis.summary.figures import has_slow_failover, name_time
+from analysis.summary.figures import name_time
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
@@ -46,6 +48,8 @@ MAX_CONFIGURATIONS = 36
 """So many configurations, those with the worst verdicts, show a run. The others say how to replay one."""
 MAX_CURVES = 12
 MAX_EVENTS = 30
+PHONE_COLUMNS = 8
+"""How many columns of a comparison fit on a phone, counting those that name the case and the protocol."""
 
 
 def report(source: Source, is_saved: bool = False) -> str:
@@ -55,12 +59,7 @@ def report(source: Source, is_saved: bool = False) -> str:
     """
     answers: list[Answer] = []
     for sweep in sweeps(source):
-        if isinstance(sweep._summary, Comparison):
-            answer = _comparison(sweep, sweep._summary)
-        elif incident := of_only_run(sweep):
-            answer = incident
-        else:
-            answer = _configuration(sweep, sweep._summaries[0], sweep._answer())
+        answer = of_only_run(sweep) or _of_many_runs(sweep)
         answers.append(note_saved(answer, sweep) if is_saved else answer)
     if not answers:
         raise UserError("there are no runs to report on")
@@ -85,7 +84,10 @@ def note_saved(answer: Answer, sweep: Sweep) -> Answer:
 
 
 def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answer | None:
-    """Return the page of a sweep's only run, or None if it has several or that run cannot be repeated."""
+    """Return the page of a sweep's only run, or None if it has several or that run cannot be repeated.
+
+    With the `analysis` of `explain`, the page is a post-mortem.
+    """
     summary = sweep._summaries[0]  # `sweep._summary` may be a copy, for which the sweep has no scenario
     if len(sweep._summaries) > 1 or summary.runs != 1:
         return None
@@ -93,114 +95,160 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
         run = sweep.result()
     except UserError:
         return None
-    steps = analysis.steps if analysis else run._answer().steps
-    answer = replace(sweep._answer(), steps=_with_replay(steps, run.replay))
-    if analysis is None:
-        close_up = run.close_up
-    elif analysis.traced is None:
-        close_up = {}
-    else:  # it has its own lanes with all excerpts, and the run need not be repeated for the cluster
-        close_up = close_up_of(analysis.traced, None) | {"excerpts": []}
-    picture = Lanes(run.metrics, close_up)
-    details = [*_details(run), *_settings(sweep, summary)]
-    return incident_page(picture, answer, details, analysis, command=run._command)
-
-
-def _comparison(sweep: Sweep, comparison: Comparison) -> Answer:
-    """Return the plot and the table, followed by a folded section for each row."""
-    names = {summary: comparison.name(summary) for summary in sweep._summaries}
-    worst = sorted(names, key=lambda summary: rank_of(summary.status))[:MAX_CONFIGURATIONS]
-    rows = []
-    for summary, name in names.items():
-        if summary.runs:
-            rows.append(Section(name, list(_describe_row(sweep, summary, summary in worst)), folded=True))
-
     answer = sweep._answer()
-    subject = list(answer.subject)
-    blocks = list(answer.blocks)
+    details = [*_details(run), *_describe_scenarios([summary]), *_settings(sweep, summary)]
+    if analysis:
+        # It has its own lanes with all excerpts, and the run need not be repeated for the cluster.
+        close_up = close_up_of(analysis.traced, None) | {"excerpts": []} if analysis.traced else {}
+        answer = replace(answer, steps=_with_replay(analysis.steps, run.replay))
+        return incident_page(Lanes(run.metrics, close_up), answer, details, analysis)
+
+    blocks: list[Block] = []
+    if events := events_table(run.metrics.facts, MAX_EVENTS):
+        blocks.append(Section("What happened", events))
+    blocks.append(Section("Results", answer.figures))
+    blocks.append(Section("Details", [*_list_minor_notes(answer), *details], folded=True))
+    steps = _with_replay(run._answer().steps, run.replay)
+    return replace(answer, picture=Lanes(run.metrics, run.close_up), figures=(), blocks=blocks, steps=steps)
+
+
+def _of_many_runs(sweep: Sweep) -> Answer:
+    """Return the plot, the verdict and the timeline of one run, followed by the rest in folded sections."""
+    answer = sweep._answer()
+    names = _name_rows(sweep)
+    if not names:
+        return answer
+
+    seeds = {summary: _choose_seed(summary) for summary in names}
+    ranked = sorted(names, key=lambda summary: _rank_run(summary, seeds[summary]))
+    worst = ranked[0]
+    caption = Paragraph(f"{names[worst]}, seed {seeds[worst]}")
+    opened = _show_run(sweep, worst, seeds[worst], is_open=True)
+    blocks: list[Block] = [Section("The worst run", [caption, *opened])]
+    others = []
+    for summary, name in names.items():
+        if summary is worst:
+            continue
+        seed = seeds[summary]
+        shown: list[Block] = [Code(summary.replay(seed))]
+        if summary in ranked[:MAX_CONFIGURATIONS]:
+            shown = _show_run(sweep, summary, seed, is_open=False)
+        others.append(Section(f"{name}, seed {seed}", shown, folded=True))
+    if others:
+        blocks.append(Section("The worst run of each other row", others, folded=True))
+    blocks.append(Section("All numbers", _list_numbers(sweep, names), folded=True))
+    blocks += _describe_scenarios(sweep._summaries)
+
+    return replace(
+        answer,
+        picture=Plot(answer.title, _render_svg(plots.draw_comparison(sweep, has_title=False))),
+        figures=list(map(_fit_to_phone, answer.figures)),
+        blocks=blocks,
+        tabulated=set(answer.tabulated) - {"expectation-failed"},  # the plot does not show expectations
+    )
+
+
+def _name_rows(sweep: Sweep) -> dict[Summary, str]:
+    """Name each configuration that has runs in the words of the plot, such as "The leader crashes: raft"."""
+    names = {}
+    for case in Cases(sweep._summaries, sweep._scenarios, sweep.notices).each:
+        for summary in case.summaries:
+            if summary.runs:
+                names[summary] = f"{case.heading}: {summary.protocol}" if case.heading else summary.protocol
+    return names
+
+
+def _fit_to_phone(block: Block) -> Block:
+    """Leave out the least important columns of a wide table. A phone shows it in place of the plot."""
+    if not isinstance(block, Table):
+        return block
+    columns = block.columns
+    optional = [(each.importance, index) for index, each in enumerate(columns) if each.importance is not None]
+    excess = max(0, len(columns) - PHONE_COLUMNS)
+    is_kept = [True] * len(columns)
+    for _, index in sorted(optional)[:excess]:
+        is_kept[index] = False
+    rows = [list(compress(row, is_kept)) for row in block.rows]
+    return replace(block, columns=list(compress(columns, is_kept)), rows=rows)
+
+
+def _choose_seed(summary: Summary) -> int:
+    """Return the run that shows why a configuration did not pass, or else its longest split brain."""
+    split_seeds = summary.above_zero("split_brain_incidents")
+    if summary.status != "pass" or not split_seeds:
+        return summary.worst_seed
+    lengths = summary._read_values("split_brain_time")
+    return max(split_seeds, key=lengths.__getitem__)
+
+
+def _rank_run(summary: Summary, seed: int) -> tuple[float, ...]:
+    """Return a key that sorts the worst run first: by the verdict, then split brain, then downtime."""
+    is_split = seed in summary.above_zero("split_brain_incidents")  # even if it lasted no time
+    split_s = summary.above_zero("split_brain_time").get(seed, 0)
+    return rank_of(summary.status), -is_split, -split_s, -summary.whole_downtimes.get(seed, 0)
+
+
+def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[Block]:
+    """Return the timeline and the events of one of many runs. Only the open run gets plots of its own."""
+    replay = [Code(command)] if (command := summary.replay(seed)) else []
+    settings = _settings(sweep, summary)
+    trace = "digest" if is_open else _choose_trace_level(summary, seed)  # the details name the level
+    try:
+        run = sweep._repeat(summary, seed, trace)
+    except UserError as error:
+        return [Paragraph(f"This run cannot be shown: {error}"), *replay, *settings]
+    close_up = run.close_up
+    if not sweep._results:  # with a full trace, the page would grow by the messages of every election
+        run = replace(run, details=[])
+
+    answer = run._summary._answer()
+    assert answer.conclusion is not None  # every run has a verdict
+    results = [Paragraph(f"{answer.conclusion.label}: {answer.conclusion.sentences}"), *answer.figures]
+    if is_open:
+        results += _details(run)
+    return [
+        Lanes(run.metrics, close_up),
+        *events_table(run.metrics.facts, MAX_EVENTS),
+        *replay,
+        Section("The results of this run", [*results, *settings], folded=True),
+    ]
+
+
+def _list_numbers(sweep: Sweep, names: Mapping[Summary, str]) -> list[Block]:
+    """Return what `--verbose` prints, and the distributions of the times if there is only one scenario."""
+    verbose = sweep._answer(verbose=True)
+    numbers = [*verbose.figures, *_list_minor_notes(verbose)]
     if len({summary.scenario for summary in names}) == 1:
-        subject += _faults(sweep._summaries)
-        for block in _distributions(names):
-            blocks.append(block if isinstance(block, Section) else _fold(block))
-    else:
-        described = {summary.scenario: summary.description for summary in names if summary.description}
-        if described:
-            blocks.insert(0, Section("The scenarios", [Table([Column(), Column()], list(described.items()))]))
-    blocks.append(Section("Watch or replay a run of each configuration", rows))
-    plot = _plot(answer.title, plots.draw_comparison(sweep, has_title=False))
-    return replace(answer, title=comparison._cases.title, picture=plot, subject=subject, blocks=blocks)
+        numbers += _distributions(names)
+    for block in verbose.blocks:
+        numbers.append(replace(block, folded=True) if isinstance(block, Section) else block)
+    return numbers
 
 
-def _describe_row(sweep: Sweep, summary: Summary, shows_run: bool) -> Iterator[Block]:
-    """Yield the worst run of one configuration of a comparison, and then the figures of all its runs."""
-    answer = summary._answer()
-    yield from answer.subject
-    if summary._main_finding is not None and summary._main_finding.seed is not None:
-        yield Paragraph(f"The run with the seed {summary.worst_seed} shows the reason for the verdict.")
-    else:
-        yield Paragraph(f"The run with the seed {summary.worst_seed} has the most downtime.")
-    if command := summary.replay(summary.worst_seed):
-        yield Code(command)
-    if shows_run:
-        try:
-            run = sweep._repeat(summary, trace=_choose_trace_level(summary))
-        except UserError as error:
-            yield Paragraph(f"This run cannot be shown: {error}")
-        else:
-            # With the details of a full trace, the page would grow by the messages of every election.
-            yield Lanes(replace(run, details=[]).metrics, run.close_up)
-            yield from _results(run)
-            yield from events_table(run.metrics.facts, MAX_EVENTS)
-    findings = [Paragraph(str(finding)) for finding in summary.findings if finding.is_serious]
-    yield Section("All runs", [*answer.figures, *findings], folded=True)
-    yield from _settings(sweep, summary)
+def _list_minor_notes(answer: Answer) -> list[Paragraph]:
+    return [Paragraph(str(each), minor=True) for each in answer.findings if each.severity is Severity.DETAIL]
 
 
-def _choose_trace_level(summary: Summary) -> str:
-    """Return the trace level at which it is cheapest to show the worst run.
+def _describe_scenarios(summaries: Sequence[Summary]) -> list[Block]:
+    described = {summary.scenario: summary.description for summary in summaries if summary.description}
+    if not described:
+        return []
+    title = "The scenario" if len(described) == 1 else "The scenarios"
+    return [Section(title, [Table([Column(), Column()], list(described.items()))], folded=True)]
+
+
+def _choose_trace_level(summary: Summary, seed: int) -> str:
+    """Return the trace level at which it is cheapest to show a run.
 
     Without a full trace, `Result.close_up` simulates the run once more, and keeps only the messages that the
     page shows. That saves memory in a long run, but the page shows much of a short one anyway.
     """
-    seed = summary.worst_seed
     rate = summary._read_values("messages_per_second").get(seed)
     if rate is None:
         return "digest"
     traced_s = summary._read_values("warm_up_length")[seed] + summary._read_values("simulated_time")[seed]
     is_short = rate * traced_s <= 3 * ANIMATED_MESSAGES
     return "full" if is_short else "digest"
-
-
-def _faults(summaries: Sequence[Summary]) -> list[Paragraph]:
-    """Name the faults, which the table of many runs does not."""
-    names = dict.fromkeys(row["name"] for summary in summaries for row in summary._faults)
-    return [Paragraph(f"Faults: {'; '.join(names)}", minor=True)] if names else []
-
-
-def _configuration(sweep: Sweep, summary: Summary, answer: Answer) -> Answer:
-    """Add the only or the worst run of a configuration to its answer, and its settings."""
-    if not summary.runs:
-        return answer
-    subject = list(answer.subject)
-    steps = answer.steps
-    blocks: list[Block] = []
-    if summary.runs > 1:
-        subject += _faults([summary])
-        blocks += _distributions({summary: ""})
-    settings = _settings(sweep, summary)
-    try:
-        run = sweep._repeat(summary)
-    except UserError as error:
-        blocks += [Paragraph(f"This run cannot be shown: {error}"), *settings]
-    else:
-        if summary.runs > 1:
-            heading = f"The worst run: seed {run.seed}"
-            blocks += [Section(heading, [*_results(run), *_run(run)]), *settings]
-        else:
-            blocks += _run(run, settings)
-            steps = run._answer().steps
-    steps = _with_replay(steps, summary.replay(summary.worst_seed))
-    return replace(answer, subject=subject, blocks=blocks, steps=steps)
 
 
 def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
@@ -218,8 +266,8 @@ def _with_replay(steps: Sequence[NextStep], command: str) -> list[NextStep]:
     return [NextStep("replay", command=command), *steps]
 
 
-def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
-    """Yield the CDF of each of `TIMES`. That of failover times is folded away if it adds little."""
+def _distributions(names: Mapping[Summary, str]) -> Iterator[Section]:
+    """Yield the CDF of each of `TIMES`. Each is folded."""
     shown = list(names)[:MAX_CURVES]
     for metric in TIMES:
         if not any(summary.runs > 1 and summary._read_values(metric) for summary in shown):
@@ -227,7 +275,7 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
         curves = {}
         notes = []
         for summary in shown:
-            name = names[summary] or summary.protocol
+            name = names[summary]
             curves[name] = summary.distribution(metric)
             absent = summary.runs - curves[name].runs
             if 0 < absent < summary.runs:
@@ -235,45 +283,22 @@ def _distributions(names: Mapping[Summary, str]) -> Iterator[Plot | Section]:
         title = name_time(metric, shown).capitalize()
         if len(names) > MAX_CURVES:
             title = f"{title} (the first {MAX_CURVES} of {len(names):,})"
-        plot = _plot(title, plots.cdf(curves, "duration", notes=notes))
-        adds_little = metric == "failover_time" and not any(map(has_slow_failover, shown))
-        yield _fold(plot) if adds_little else plot
-
-
-def _results(run: Result) -> list[Block]:
-    """Return the verdict and the main results of one of many runs."""
-    answer = run._summary._answer()
-    assert answer.conclusion is not None  # every run has a verdict
-    verdict = f"{answer.conclusion.label}: {answer.conclusion.sentences}"
-    return [Paragraph(verdict), *answer.figures]
-
-
-def _run(run: Result, settings: Sequence[Block] = ()) -> list[Block]:
-    """Return what happened in a run and who led when, followed by folded details."""
-    blocks: list[Block] = []
-    if events := events_table(run.metrics.facts, MAX_EVENTS):
-        blocks.append(Section("What happened", events))
-    blocks.append(Section("Who led when", [Lanes(run.metrics, run.close_up)]))
-    return [*blocks, Section("Details", [*_details(run), *settings])]
+        yield _fold(title, plots.cdf(curves, "duration", notes=notes))
 
 
 def _details(run: Result) -> list[Block]:
     """Return the plots and tables of a run that are folded away."""
     details: list[Block] = []
     if any(change.recovered for change in run.metrics.facts.leader_changes):
-        details.append(_fold(_plot("Phases of each failover", plots.failover_phases(run))))
+        details.append(_fold("Phases of each failover", plots.failover_phases(run)))
     if any(type(record) is Message for record in run.details):
-        details.append(_fold(_plot("Messages by type", plots.message_cost(run))))
+        details.append(_fold("Messages by type", plots.message_cost(run)))
     details += of_one_run(run.metrics, run.verdict, with_definitions=True)
     return details
 
 
-def _fold(plot: Plot) -> Section:
-    return Section(plot.title, [plot], folded=True)
-
-
-def _plot(title: str, ax: Axes) -> Plot:
-    return Plot(title, _render_svg(ax))
+def _fold(title: str, ax: Axes) -> Section:
+    return Section(title, [Plot(title, _render_svg(ax))], folded=True)
 
 
 def _render_svg(ax: Axes) -> bytes:

@@ -11,7 +11,7 @@ import pytest
 from analysis.examples import split_brain
 from analysis.report.page import report
 from analysis.sweep import gather
-from leadersim import run
+from leadersim import compare, run
 from sim.trace.records import RunStarted, Violated
 from tests.e2e.browsing import Page
 from tests.support.paths import ROOT
@@ -164,3 +164,65 @@ def test_labels_do_not_collide_and_a_short_split_brain_is_seen(
     assert split_brain.locator(".cap").bounding_box()["width"] >= 4
     assert split_brain.locator("text").text_content() == "split brain 10.0 s"
     assert opened.page.locator(".harm text").count() == 2
+
+
+@pytest.fixture(scope="module")
+def comparison(tmp_path_factory: pytest.TempPathFactory) -> str:
+    """Return the address of a page with the columns of the demo, including rejected writes."""
+    scenarios = ["comparison/partitioned-with-drift", "comparison/paused-leader"]
+    sweep = compare(scenarios, ["lease", "zookeeper"], seeds=3, jobs=1)
+    path = tmp_path_factory.mktemp("comparison") / "comparison.html"
+    path.write_text(report(sweep))
+    return path.as_uri()
+
+
+def test_a_laptop_shows_the_plot_the_verdict_and_one_timeline(browser: Any, comparison: str) -> None:
+    opened = Page(browser, comparison, viewport={"width": 1280, "height": 800})
+    page = opened.page
+    page.locator(".lanes > svg").first.wait_for()
+    shown = [page.locator(f"{each}:visible") for each in ("h1", "img", ".conclusion", ".lanes > svg")]
+
+    assert [each.count() for each in shown] == [1, 1, 1, 1]
+    tops = [each.bounding_box()["y"] for each in shown]
+    assert tops == sorted(tops)
+    assert page.locator("th:visible", has_text="downtime").count() == 0  # the plot has the numbers
+    assert opened.find_collisions(".lanes > svg text:visible") == []
+    assert opened.complaints == []
+
+
+def test_a_phone_shows_a_legible_table_in_place_of_the_plot(browser: Any, comparison: str) -> None:
+    opened = Page(browser, comparison, viewport={"width": 390, "height": 844}, is_mobile=True)
+    page = opened.page
+    page.locator(".lanes > svg").first.wait_for()
+    cells = page.locator("td.number:visible")
+
+    assert page.locator("img:visible").count() == 0
+    assert {"3/3", "0/3"} <= set(cells.all_inner_texts())
+    assert opened.find_collisions("td.number:visible") == []
+    assert cells.first.evaluate("cell => parseFloat(getComputedStyle(cell).fontSize)") >= 12
+
+    page.get_by_text("The plot", exact=True).click()
+    assert page.locator("img:visible").bounding_box()["width"] >= 700  # it scrolls, instead of shrinking
+    page.locator("details").evaluate_all("all => all.forEach((details) => { details.open = true; })")
+    assert page.evaluate("document.documentElement.scrollWidth") <= 390
+    assert opened.complaints == []
+
+
+def test_the_lanes_show_a_crash_of_the_store_and_the_end_of_the_scenario(
+    browser: Any, tmp_path: Path
+) -> None:
+    """The store comes back 2 s after the end."""
+    scenario = {
+        "duration": "10s",
+        "protocol": {"name": "lease", "timeout": "1s"},
+        "workload": {"name": "external-store", "fenced": True},
+        "faults": [{"at": "8s", "crash": "r1", "for": "4s"}],
+    }
+    (tmp_path / "store.html").write_text(report(run(scenario)))
+    page = Report(browser, (tmp_path / "store.html").as_uri()).page
+    end = page.locator(".lanes > svg .scenario-end").bounding_box()
+    tick = page.locator(".axis", has_text="10").locator("line").bounding_box()
+
+    assert page.locator(".store title").text_content() == "store r1: down from 8.0 s to 12.0 s"
+    assert end["x"] == pytest.approx(tick["x"], abs=3)
+    assert "end of the scenario" in page.locator(".legend").inner_text()

@@ -94,15 +94,14 @@ def test_report_of_many_runs_is_in_order_of_importance(saved: Path) -> None:
     worst = sweep.runs.sort_values("failover_time").iloc[-1]
     parts = [
         "one-crash</h1>",
-        '"conclusion fail"',
-        "killed once",
-        "election time</th>",
         "<img",
+        '"conclusion fail"',
         worst["digest"],
+        "killed once",
     ]
 
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
-    assert f"The worst run: seed {worst['seed']}" in page
+    assert f"<h2>The worst run</h2>\n<p>raft, seed {worst['seed']}</p>" in page
 
 
 @pytest.mark.slow

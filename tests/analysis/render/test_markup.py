@@ -109,8 +109,8 @@ def test_the_names_of_metrics_stay_readable_in_markdown() -> None:
 
 
 @pytest.mark.parametrize("form", RENDERERS)
-def test_the_verdict_stands_before_the_figures(form: str) -> None:
+def test_the_verdict_follows_the_figures(form: str) -> None:
     answer = Answer(figures=[Paragraph("FIGURES")], conclusion=Conclusion("fail", "FAILED"))
     text = Parsed(RENDERERS[form](answer)).text
 
-    assert text.rindex("FAILED") < text.index("FIGURES")
+    assert text.index("FIGURES") < text.rindex("FAILED")

@@ -1,4 +1,4 @@
-"""The page of one run: what stands above the fold, and that its picture agrees with its tables."""
+"""The post-mortem of a run: what stands above the fold, and that its picture agrees with its tables."""
 
 from __future__ import annotations
 
@@ -13,9 +13,7 @@ from analysis.render import Answer, Finding, Lanes, Section, Severity, Table, ma
 from analysis.render.catalogue import catalogue
 from analysis.render.lanes import build_drawing
 from analysis.report import incident
-from analysis.report.page import of_only_run
 from analysis.summary.events import events, events_table
-from analysis.sweep import gather
 from leadersim import Result
 from sim.trace.records import AnomalyTotal, Violated, WritePending
 from tests.property import generated_scenarios as generated
@@ -24,12 +22,15 @@ from tests.support.handmade_summaries import failover, ten_seconds
 from tests.support.paths import ROOT
 
 PAYOUTS = ROOT / "tests" / "data" / "explain" / "payouts.yaml"
+NOTE = Finding("notice", {"notice": "a remark"})
 
 
 def page_of(run: Result, *more: Finding) -> Answer:
-    """Return the page of a run that also has some further findings."""
+    """Return the post-mortem of a run, with some further findings and without a cause or a fix."""
     answer = run._answer()
-    return incident.incident_page(Lanes(run.metrics), replace(answer, findings=[*answer.findings, *more]), [])
+    answer = replace(answer, findings=[*answer.findings, *more])
+    analysis = incident.IncidentAnalysis(run.findings[0] if run.findings else NOTE, "", [], [], [], [])
+    return incident.incident_page(Lanes(run.metrics), answer, [], analysis)
 
 
 def unfolded(page: Answer) -> str:
@@ -114,27 +115,6 @@ def test_a_run_that_an_exception_ended_gives_no_reassurance() -> None:
     assert not re.search("Checked|Nothing unsafe", text)
 
 
-def test_a_run_gives_the_command_that_completes_its_page_if_there_is_something_to_explain() -> None:
-    quiet = leadersim.run("initial-election", overrides=["duration=1s"])
-    crashed = leadersim.run("leader-crash-stop")
-
-    assert "leadersim explain" not in leadersim.report(quiet)
-    assert "leadersim explain" in leadersim.report(crashed).partition("<details>")[0]
-
-
-@pytest.mark.slow
-def test_the_fix_of_a_broken_rule_is_not_offered_as_what_would_have_prevented_an_outage() -> None:
-    """The rule of ten round trips asks for a longer timeout, with which the outage would be longer."""
-    values = {"duration": "9s", "protocol": "etcd-cluster", "network": {"latency": "70ms"}}
-    run = leadersim.run(values | {"faults": [{"at": "5s", "crash": "leader"}]})
-    (rule,) = (finding for finding in run.findings if finding.code == "timeout-below-ten-round-trips")
-    page = of_only_run(gather([run]))
-
-    assert page is not None
-    assert str(rule) in markdown.render(page)
-    assert rule.fields["set"][0] not in markdown.render(Answer(blocks=[page.blocks[3]]))
-
-
 def test_the_page_names_only_findings_that_exist() -> None:
     """A note that was renamed would otherwise disappear behind the fold."""
     notes = [*incident._NOTES_ON_DOWNTIME, *incident._NOTES_ON_HARM]
@@ -164,12 +144,11 @@ def test_an_effect_is_not_told_before_its_cause() -> None:
     assert (first.at_ns, bool(first.effects)) == (12 * S, True)
 
 
-def test_a_warning_about_what_did_not_happen_is_folded_away() -> None:
+def test_a_warning_about_what_did_not_happen_is_shown_too() -> None:
     protocol = {"name": "zookeeper", "session_timeout": "10s"}
     run = leadersim.run({"duration": "10s", "protocol": protocol})
 
-    assert [finding.code for finding in run._answer().listed if finding.is_serious] == ["session-too-short"]
-    assert not page_of(run).findings
+    assert [finding.code for finding in page_of(run).listed] == ["session-too-short"]
 
 
 def test_a_stopped_follower_is_not_said_to_have_missed_a_handover() -> None:

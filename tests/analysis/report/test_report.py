@@ -98,7 +98,7 @@ def test_everything_from_outside_is_escaped() -> None:
 
 
 def test_the_words_of_a_scenario_are_shown_and_escaped() -> None:
-    """That holds for the page of one run and of many, and for the card."""
+    """That holds for the page of one run and of many, and for the card, which has no description."""
     scenario = {
         "name": "told",
         "title": "<i>title",
@@ -112,7 +112,8 @@ def test_the_words_of_a_scenario_are_shown_and_escaped() -> None:
     for page in (report(first), report([first, second]), first._repr_html_()):
         for word in ("title", "description", "fault"):
             assert f"<i>{word}" not in page
-            assert f"&lt;i&gt;{word}" in page
+            is_left_out = word == "description" and "<main>" not in page
+            assert f"&lt;i&gt;{word}" in page or is_left_out
 
 
 def test_a_violation_names_the_assumption_that_was_broken() -> None:
@@ -129,7 +130,7 @@ def test_a_report_opens_with_the_lanes_and_the_first_failover() -> None:
     page = report([found])
     (data,) = viewer_data(page)
     ((index, messages),) = data["messages"]
-    parts = ["</h1>", "<leader-lanes>", 'class="conclusion', "n5 crashed", "<details>", "election time</th>"]
+    parts = ["</h1>", "<leader-lanes>", 'class="conclusion', "n5 crashed", "election time</th>", "<details>"]
 
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
     assert index == 0  # the first election was in the warm-up, and has no excerpt

@@ -24,9 +24,10 @@ def count_simulations(*options: str) -> float:
 
 
 def test_a_short_run_is_repeated_once_and_gives_the_same_page(tmp_path: Path) -> None:
+    """That holds for the folded run. The open one is repeated twice."""
     once, twice = tmp_path / "once.html", tmp_path / "twice.html"
 
-    assert count_simulations("-o", str(once)) == 1 + 1
+    assert count_simulations("-o", str(once)) == 1 + (1 + 2) / 2
     with patch("analysis.report.page._choose_trace_level", return_value="digest"):
         assert count_simulations("-o", str(twice)) == 1 + 2
     assert once.read_bytes() == twice.read_bytes()
