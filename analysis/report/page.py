@@ -144,6 +144,7 @@ def _of_many_runs(sweep: Sweep) -> Answer:
         picture=Plot(answer.title, _render_svg(plots.draw_comparison(sweep, has_title=False))),
         figures=list(map(_fit_to_phone, answer.figures)),
         blocks=blocks,
+        steps=[step for step in answer.steps if Code(step.command) not in opened],
         tabulated=set(answer.tabulated) - {"expectation-failed"},  # the plot does not show expectations
     )
 

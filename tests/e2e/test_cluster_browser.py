@@ -161,11 +161,11 @@ def test_a_lesson_plays_by_itself_and_then_gives_its_answer(browser: Any, server
     assert cluster.nodes("leader,") == ["n2"]
     assert page.locator(".future").count() == 0
 
-    # The lanes have the same cursor. n1 is down from 3.5 s on, and its lease has not expired at 5 s.
+    # The lanes have the same cursor. n1 is down from 3.5 s on, and its lease has not expired at 4 s.
     lanes = page.locator(".stage .lanes > svg").bounding_box()
-    tick = page.locator(".stage .axis", has_text="5").first.locator("line").bounding_box()
+    tick = page.locator(".stage .axis", has_text="4").first.locator("line").bounding_box()
     page.mouse.click(tick["x"], lanes["y"] + lanes["height"] - 8)
-    assert cluster.at_s == pytest.approx(5, abs=0.05)
+    assert cluster.at_s == pytest.approx(4, abs=0.05)
     assert page.locator(".cursor").bounding_box()["x"] == pytest.approx(tick["x"], abs=3)
     assert cluster.nodes("leader,") == []
     assert opened.complaints == []

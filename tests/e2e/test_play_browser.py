@@ -208,7 +208,7 @@ def test_a_partition_causes_stale_writes_and_fencing_prevents_them(browser: Any,
     opened.page.get_by_role("button", name="Partition n5").click()
     opened.headline("FAILED")
     assert opened.page.locator("h1 .anomaly").count() == 1
-    assert opened.page.locator("dt").all_inner_texts()[:3] == ["downtime", "election time", "split brain"]
+    assert opened.page.locator("dt").all_inner_texts()[:3] == ["election time", "split brain", "availability"]
     assert opened.page.locator(".findings [data-code=split-brain]").count() == 1
     assert "outside the replicated log" in opened.page.locator(".findings").inner_text()
     opened.until(lambda: "partition=" in opened.page.url)
