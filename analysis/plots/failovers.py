@@ -93,7 +93,7 @@ def failover_cdf(
     for key, rows in group_rows(table, keys):
         curves[captions.label(keys, key)] = _collect_times(rows, metric)
     has_values = any(curve.runs for curve in curves.values())
-    ax = cdf(curves if has_values else {}, quantity, ax)
+    ax = _draw_cdf(curves if has_values else {}, quantity, ax)
     return footnote(ax, captions.describe_omissions(table, metric))
 
 
@@ -118,16 +118,11 @@ def _collect_times(rows: pd.DataFrame, metric: str) -> Distribution:
 
 
 @apply_style
-def cdf(
-    curves: Mapping[str, Distribution], quantity: str, ax: Axes | None = None, notes: Sequence[str] = ()
-) -> Axes:
-    """Draw the CDF of each distribution of durations. The keys are their labels.
-
-    The `notes` are added to the legend.
-    """
-    ax = axes_or_new(ax, 23 + 2.3 * (len(curves) + len(notes)))
+def _draw_cdf(curves: Mapping[str, Distribution], quantity: str, ax: Axes | None) -> Axes:
+    """Draw the CDF of each distribution of durations. The keys are their labels."""
+    ax = axes_or_new(ax, 23 + 2.3 * len(curves))
     if not curves:
-        return placeholder(ax, "\n".join([f"no {quantity} was measured", *notes]))
+        return placeholder(ax, f"no {quantity} was measured")
     earlier_lines = len(ax.get_lines())  # the user's own, which the legend leaves out
     ended = [_list_ended(row) for row in curves.values()]
     longest = max((values[-1] for values in ended if values), default=0)
@@ -141,8 +136,6 @@ def cdf(
         y = np.append(np.arange(len(values) + 1), len(values)) / count
         label = f"{name}: {_describe_curve(row, len(values), count)}"
         ax.step([left, *values, right], y, where="post", label=label, **line_style(number))
-    for note in notes:
-        ax.plot([], [], " ", label=note)
     ax.set_ylim(-0.03, 1.03)
     ax.yaxis.set_major_formatter("{x:.0%}")
     ax.set(xscale=scale, xlim=(left, right), xlabel=f"{quantity} (s)")

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Sequence
 from dataclasses import replace
 from io import BytesIO
 from itertools import compress
@@ -12,8 +12,6 @@ import yaml
 
 from analysis import plots
 from analysis.compare.cases import Cases
-from analysis.formatting import format_count
-from analysis.measures.election_time import TIMES
 from analysis.render import (
     Answer,
     Block,
@@ -29,12 +27,11 @@ from analysis.render import (
     html,
     rank_of,
 )
-from analysis.render.lanes.element import ANIMATED_MESSAGES, close_up_of
+from analysis.render.lanes.element import close_up_of
 from analysis.report.incident import IncidentAnalysis, incident_page
 from analysis.result import Result
 from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
-from analysis.summary.figures import name_time
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
@@ -46,7 +43,6 @@ if TYPE_CHECKING:
 
 MAX_CONFIGURATIONS = 36
 """So many configurations, those with the worst verdicts, show a run. The others say how to replay one."""
-MAX_CURVES = 12
 MAX_EVENTS = 30
 PHONE_COLUMNS = 8
 """How many columns of a comparison fit on a phone, counting those that name the case and the protocol."""
@@ -98,10 +94,12 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
     answer = sweep._answer()
     details = [*_details(run), *_describe_scenarios([summary]), *_settings(sweep, summary)]
     if analysis:
-        # It has its own lanes with all excerpts, and the run need not be repeated for the cluster.
-        close_up = close_up_of(analysis.traced, None) | {"excerpts": []} if analysis.traced else {}
+        picture = Lanes(run.metrics)
+        if analysis.traced is not None:
+            # It has its own lanes with all excerpts, and the run need not be repeated for the cluster.
+            picture = Lanes(run.metrics, close_up_of(analysis.traced, None) | {"excerpts": []})
         answer = replace(answer, steps=_with_replay(analysis.steps, run.replay))
-        return incident_page(Lanes(run.metrics, close_up), answer, details, analysis)
+        return incident_page(picture, answer, details, analysis)
 
     blocks: list[Block] = []
     if events := events_table(run.metrics.facts, MAX_EVENTS):
@@ -136,7 +134,7 @@ def _of_many_runs(sweep: Sweep) -> Answer:
         others.append(Section(f"{name}, seed {seed}", shown, folded=True))
     if others:
         blocks.append(Section("The worst run of each other row", others, folded=True))
-    blocks.append(Section("All numbers", _list_numbers(sweep, names), folded=True))
+    blocks.append(Section("All numbers", _list_numbers(sweep), folded=True))
     blocks += _describe_scenarios(sweep._summaries)
 
     return replace(
@@ -193,14 +191,10 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
     """Return the timeline and the events of one of many runs. Only the open run gets plots of its own."""
     replay = [Code(command)] if (command := summary.replay(seed)) else []
     settings = _settings(sweep, summary)
-    trace = "digest" if is_open else _choose_trace_level(summary, seed)  # the details name the level
     try:
-        run = sweep._repeat(summary, seed, trace)
+        run = sweep._repeat(summary, seed)
     except UserError as error:
         return [Paragraph(f"This run cannot be shown: {error}"), *replay, *settings]
-    close_up = run.close_up
-    if not sweep._results:  # with a full trace, the page would grow by the messages of every election
-        run = replace(run, details=[])
 
     answer = run._summary._answer()
     assert answer.conclusion is not None  # every run has a verdict
@@ -208,19 +202,17 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
     if is_open:
         results += _details(run)
     return [
-        Lanes(run.metrics, close_up),
+        Lanes(run.metrics, run.close_up),
         *events_table(run.metrics.facts, MAX_EVENTS),
         *replay,
         Section("The results of this run", [*results, *settings], folded=True),
     ]
 
 
-def _list_numbers(sweep: Sweep, names: Mapping[Summary, str]) -> list[Block]:
-    """Return what `--verbose` prints, and the distributions of the times if there is only one scenario."""
+def _list_numbers(sweep: Sweep) -> list[Block]:
+    """Return what `--verbose` prints."""
     verbose = sweep._answer(verbose=True)
     numbers = [*verbose.figures, *_list_minor_notes(verbose)]
-    if len({summary.scenario for summary in names}) == 1:
-        numbers += _distributions(names)
     for block in verbose.blocks:
         numbers.append(replace(block, folded=True) if isinstance(block, Section) else block)
     return numbers
@@ -238,20 +230,6 @@ def _describe_scenarios(summaries: Sequence[Summary]) -> list[Block]:
     return [Section(title, [Table([Column(), Column()], list(described.items()))], folded=True)]
 
 
-def _choose_trace_level(summary: Summary, seed: int) -> str:
-    """Return the trace level at which it is cheapest to show a run.
-
-    Without a full trace, `Result.close_up` simulates the run once more, and keeps only the messages that the
-    page shows. That saves memory in a long run, but the page shows much of a short one anyway.
-    """
-    rate = summary._read_values("messages_per_second").get(seed)
-    if rate is None:
-        return "digest"
-    traced_s = summary._read_values("warm_up_length")[seed] + summary._read_values("simulated_time")[seed]
-    is_short = rate * traced_s <= 3 * ANIMATED_MESSAGES
-    return "full" if is_short else "digest"
-
-
 def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
     values = sweep._scenarios.get(summary)
     if not values:
@@ -265,26 +243,6 @@ def _with_replay(steps: Sequence[NextStep], command: str) -> list[NextStep]:
     if not command or any(step.command == command for step in steps):
         return list(steps)
     return [NextStep("replay", command=command), *steps]
-
-
-def _distributions(names: Mapping[Summary, str]) -> Iterator[Section]:
-    """Yield the CDF of each of `TIMES`. Each is folded."""
-    shown = list(names)[:MAX_CURVES]
-    for metric in TIMES:
-        if not any(summary.runs > 1 and summary._read_values(metric) for summary in shown):
-            continue
-        curves = {}
-        notes = []
-        for summary in shown:
-            name = names[summary]
-            curves[name] = summary.distribution(metric)
-            absent = summary.runs - curves[name].runs
-            if 0 < absent < summary.runs:
-                notes.append(f"{name}: left out {format_count(absent, 'run')} without such a leader change")
-        title = name_time(metric, shown).capitalize()
-        if len(names) > MAX_CURVES:
-            title = f"{title} (the first {MAX_CURVES} of {len(names):,})"
-        yield _fold(title, plots.cdf(curves, "duration", notes=notes))
 
 
 def _details(run: Result) -> list[Block]:

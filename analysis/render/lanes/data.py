@@ -210,7 +210,8 @@ def find_shown_end_ns(facts: Facts) -> int:
     """
     records = facts.run.records
     times_ns = [record.at_ns for record in records if isinstance(record, _CHANGES)]
-    times_ns += [mark.at_ns for mark in (*facts.stale_writes, *facts.rejected_writes, *_anomalies(records))]
+    times_ns += [write.at_ns for write in (*facts.stale_writes, *facts.rejected_writes)]
+    times_ns += [mark.at_ns for mark in _anomalies(records)]
     times_ns += [incident.to_ns for incident in facts.split_brain]
     for outage in facts.outages:
         times_ns.append(outage.to_ns if outage.recovered else outage.from_ns)

@@ -25,7 +25,6 @@ from analysis.formatting import (
 )
 from analysis.measures.fault_history import fault_spans
 from analysis.plots.style import HUES, figure_of
-from analysis.report.page import _distributions
 from leadersim._cli.commands.report import KINDS as NAMES
 from leadersim._sweep.store import crashed
 from sim.errors import UserError
@@ -417,13 +416,6 @@ def test_phases_do_not_leave_out_a_handover() -> None:
 def test_a_run_with_an_error_is_not_counted_in_a_mean(pauses: Any) -> None:
     assert "n = 3" not in words(plots.message_cost(pauses))
     assert "2 of 3 runs" in words(plots.heat_map(pauses))
-
-
-@pytest.mark.slow
-def test_the_plots_of_a_report_name_the_setting_and_count_what_they_leave_out(pauses: Any) -> None:
-    drawn = _distributions({summary: pauses._summary.name(summary) for summary in pauses._summaries})
-
-    assert "pause duration=1s: left out 1 run without such a leader change" in repr(list(drawn))
 
 
 @pytest.mark.parametrize(

@@ -1,4 +1,4 @@
-"""The page and the picture of `compare --out` repeat no work, and their shortcuts change nothing in them."""
+"""The page and the picture that `compare --out` writes."""
 
 from __future__ import annotations
 
@@ -21,16 +21,6 @@ def count_simulations(*options: str) -> float:
     with patch.object(Cluster, "begin", autospec=True, side_effect=Cluster.begin) as begin:
         assert status([*COMPARE, *options]) == 0
     return begin.call_count / 2
-
-
-def test_a_short_run_is_repeated_once_and_gives_the_same_page(tmp_path: Path) -> None:
-    """That holds for the folded run. The open one is repeated twice."""
-    once, twice = tmp_path / "once.html", tmp_path / "twice.html"
-
-    assert count_simulations("-o", str(once)) == 1 + (1 + 2) / 2
-    with patch("analysis.report.page._choose_trace_level", return_value="digest"):
-        assert count_simulations("-o", str(twice)) == 1 + 2
-    assert once.read_bytes() == twice.read_bytes()
 
 
 @pytest.mark.parametrize("setting", ["duration=600s", "warm_up=600s"])
