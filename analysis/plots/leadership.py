@@ -307,9 +307,10 @@ def _draw_behind_nodes(ax: Axes, faults: Sequence[_Row], nodes: int, facts: Fact
 def _draw_time_axis(ax: Axes, facts: Facts) -> None:
     """Set up the x axis, whose data are seconds since the start. A run with a `start` gets times of day."""
     end_ns = find_shown_end_ns(facts)
+    duration_ns = facts.start.duration_ns
     ax.set(xlim=(0, _seconds(end_ns) or 1), xlabel="time (s)")
-    if end_ns > facts.start.duration_ns:
-        ax.axvline(_seconds(facts.start.duration_ns), color=grey(INK), lw=0.8, ls="--", label=_END)
+    if end_ns > duration_ns:
+        ax.axvline(_seconds(duration_ns), color=grey(INK), lw=0.8, ls="--", label=_END)
     time_of_day_ns = facts.start.time_of_day_ns
     if time_of_day_ns is None:
         return

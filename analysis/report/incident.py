@@ -126,9 +126,10 @@ def incident_page(
 
 def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: IncidentAnalysis) -> Conclusion:
     """Return the verdict in the user's names, followed by the cause."""
-    sentences = [_in_own_names(verdict.finding, metrics) if verdict.finding else "", verdict.text]
+    deciding = verdict.finding
+    sentences = [_in_own_names(deciding, metrics) if deciding else "", verdict.text]
     label = verdict.label
-    if analysis.finding.code != (verdict.finding and verdict.finding.code):  # say whose cause it is
+    if analysis.finding.code != (deciding and deciding.code):  # say whose cause it is
         sentences.append(_subject(analysis.finding, metrics))
     sentences.append(analysis.cause)
     if verdict.status == "pass":  # an incident that is worth explaining is nothing that one passes

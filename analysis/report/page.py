@@ -197,8 +197,9 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
         return [Paragraph(f"This run cannot be shown: {error}"), *replay, *settings]
 
     answer = run._summary._answer()
-    assert answer.conclusion is not None  # every run has a verdict
-    results = [Paragraph(f"{answer.conclusion.label}: {answer.conclusion.sentences}"), *answer.figures]
+    verdict = answer.conclusion
+    assert verdict is not None  # every run has one
+    results = [Paragraph(f"{verdict.label}: {verdict.sentences}"), *answer.figures]
     if is_open:
         results += _details(run)
     return [

@@ -49,13 +49,12 @@ def element(
     messages_by_index = dict(close_up["excerpts"])
     initial = next(iter(messages_by_index), None)
     if every_excerpt:
+        cluster = _cluster(run)
         for index, (_, _, from_us, to_us, *_) in enumerate(excerpts[:MAX_EXCERPTS]):
-            messages_by_index.setdefault(
-                index, messages(_between(run.details, from_us, to_us), _cluster(run))
-            )
+            messages_by_index.setdefault(index, messages(_between(run.details, from_us, to_us), cluster))
         violations = list(_violation_excerpts(run, {excerpts[index][1] for index in messages_by_index}))
         # Client messages are included, since many invariants are about what clients saw.
-        nodes = {*_cluster(run), *get_start(run.records).clients}
+        nodes = {*cluster, *get_start(run.records).clients}
         for excerpt in violations[:MAX_EXCERPTS]:
             messages_by_index[len(excerpts)] = messages(_between(run.details, excerpt[2], excerpt[3]), nodes)
             excerpts.append(excerpt)
