@@ -87,3 +87,8 @@ def numbers(document: Any) -> Iterator[float]:
             yield from numbers(value)
     elif isinstance(document, int | float) and not isinstance(document, bool):
         yield document
+
+
+def viewer_data(page: str) -> list[dict[str, Any]]:
+    """Return the input of each `<leader-lanes>` element of a report."""
+    return [json.loads(text) for text in re.findall(r'<script type="application/json">(.*?)</script>', page)]

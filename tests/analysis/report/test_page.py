@@ -8,7 +8,7 @@ from html import unescape
 import pytest
 
 import leadersim
-from tests.analysis.report.test_report import viewer_data
+from tests.support.screens import viewer_data
 
 pytestmark = pytest.mark.slow
 SHORT_SESSION = {"duration": "10s", "protocol": {"name": "zookeeper", "session_timeout": "10s"}}

@@ -7,7 +7,6 @@ import re
 from dataclasses import replace
 from html import unescape
 from pathlib import Path
-from typing import Any
 
 import pytest
 
@@ -21,6 +20,7 @@ from leadersim._cli import status
 from protocols.api import MS, SECOND
 from sim.kernel.recorder import Level
 from sim.trace.records import Message, Violated, get_start
+from tests.support.screens import viewer_data
 
 pytestmark = pytest.mark.slow
 SHORT = [
@@ -37,11 +37,6 @@ SHORT = [
 def result() -> Result:
     """Return a short run with all messages."""
     return run("leader-crash", trace="full", overrides=SHORT)
-
-
-def viewer_data(page: str) -> list[dict[str, Any]]:
-    """Return the input of each `<leader-lanes>` element of a report."""
-    return [json.loads(text) for text in re.findall(r'<script type="application/json">(.*?)</script>', page)]
 
 
 def test_a_report_has_the_verdict_the_evidence_and_the_replay_command(result: Result) -> None:
