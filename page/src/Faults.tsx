@@ -45,11 +45,14 @@ export function frames(g: Layout, all: FaultSpan[], span: FaultSpan): Frame[] {
   // The end of the run is not the end of a fault, so one that lasts until then shows no duration.
   const texts = [...(span.to < g.end ? [`${span.what} ${formatDuration(span.to - span.from)}`] : []), span.what, ...(span.missed ? ['missed'] : [])];
   if (shared.length) texts.unshift([...new Set([...shared, span.what])].join(', '));
+  // The end of a fault that is drawn later would strike out a label, so a shorter one is preferred.
+  const ends = all.slice(all.indexOf(span) + 1).filter((other) => overlaps(other, span)).map(({ to }) => g.x(to) - x);
+  const label = fitting(texts, Math.min(room - 18, ...ends.map((end) => end - 10))) ?? fitting(texts, room - 18);
   return groups(span.lanes).map(([first, last]) => {
     const top = g.rows[first], low = g.rows[last], tall = top.height > 30;
     return {
       x, w, y: top.y + 2 + 3 * depth, h: low.y + low.height - top.y - 4 - 6 * depth, labelY: top.y + 15,
-      label: (tall && fitting(texts, room - 18)) || '',
+      label: (tall && label) || '',
     };
   });
 }
