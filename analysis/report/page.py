@@ -91,23 +91,25 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
         run = sweep.result()
     except UserError:
         return None
+    metrics = run.metrics
     answer = sweep._answer()
     details = [*_details(run), *_describe_scenarios([summary]), *_settings(sweep, summary)]
     if analysis:
-        picture = Lanes(run.metrics)
+        picture = Lanes(metrics)
         if analysis.traced is not None:
             # It has its own lanes with all excerpts, and the run need not be repeated for the cluster.
-            picture = Lanes(run.metrics, close_up_of(analysis.traced, None) | {"excerpts": []})
+            picture = Lanes(metrics, close_up_of(analysis.traced, None) | {"excerpts": []})
         answer = replace(answer, steps=_with_replay(analysis.steps, run.replay))
         return incident_page(picture, answer, details, analysis)
 
-    blocks: list[Block] = []
-    if events := events_table(run.metrics.facts, MAX_EVENTS):
-        blocks.append(Section("What happened", events))
-    blocks.append(Section("Results", answer.figures))
-    blocks.append(Section("Details", [*_list_minor_notes(answer), *details], folded=True))
+    blocks = [
+        Section("Results", answer.figures),
+        Section("Details", [*_list_minor_notes(answer), *details], folded=True),
+    ]
+    if events := events_table(metrics.facts, MAX_EVENTS):
+        blocks = [Section("What happened", events), *blocks]
     steps = _with_replay(run._answer().steps, run.replay)
-    return replace(answer, picture=Lanes(run.metrics, run.close_up), figures=(), blocks=blocks, steps=steps)
+    return replace(answer, picture=Lanes(metrics, run.close_up), figures=(), blocks=blocks, steps=steps)
 
 
 def _of_many_runs(sweep: Sweep) -> Answer:

@@ -220,11 +220,12 @@ def _mark_end(axis: str, scale: Scale, duration_ns: int) -> str:
         return axis
     label = "|end"
     start = scale.column(duration_ns)
-    if start + len(label) > scale.columns:
+    width = len(label)
+    if start + width > scale.columns:
         label = "end|"
-        start -= len(label) - 1
+        start -= width - 1
     before = axis[:start].rpartition(" ")[0]
-    after = axis[start + len(label) :].partition(" ")[2]
+    after = axis[start + width :].partition(" ")[2]
     marked = before.ljust(start) + label
     return (marked + after.rjust(len(axis) - len(marked))).rstrip()
 
