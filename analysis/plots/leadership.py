@@ -139,9 +139,7 @@ def lanes(source: Source, *, ax: Axes | None = None) -> Axes:
     _draw_behind_nodes(ax, faults, len(nodes), facts)
 
     start = facts.start
-    set_title(
-        ax, f"{truncate(start.title or start.scenario, 60)}, {truncate(start.protocol)}, seed {start.seed}"
-    )
+    set_title(ax, f"{truncate(run._summary.title, 60)}, {truncate(start.protocol)}, seed {start.seed}")
     ends = [line for line in ax.lines if line.get_label() == _END]
     legend_below(ax, [*_build_legend(segments, facts), *ends])
     notes = [f"{'; '.join(roles(run.records))}. The colour changes with each new leader or term."]

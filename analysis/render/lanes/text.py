@@ -286,7 +286,7 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
         yield from _legend(named, width)
     left_out_ns = facts.duration_ns - scale.end_ns
     if left_out_ns > 0 and facts.ends_in_outage:
-        yield [(f"The run then waited {format_duration(left_out_ns)} for a leader, in vain.", "dim")]
+        yield [(f"The run then waited {format_duration(left_out_ns)} for the outage to end, in vain.", "dim")]
     for key in fault_keys(faults, records):
         yield [(key, "")]
 
