@@ -359,7 +359,7 @@ class ScenarioItem(pytest.Item):
             **{name: value for name, value in result.metrics.items() if value is not None},
         }
         self.user_properties += properties.items()
-        _record_findings(self, result._summary._answer(), result.verdict.ok)
+        _record_findings(self, result._summary.answer(), result.verdict.ok)
         if not result.verdict.ok:
             pytest.fail(self._reporter.failure(result), pytrace=False)
 
@@ -414,7 +414,7 @@ class _Reporter:
 
         if self._has_reported:
             label = LABELS[result.verdict.status]
-            finding = result._summary._main_finding
+            finding = result._summary.main_finding
             return defuse(f"{label} with seed {result.seed}: {finding}")
         self._has_reported = True
         return render_report(result._answer())

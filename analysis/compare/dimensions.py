@@ -65,7 +65,7 @@ def dimensions(summaries: Sequence[Summary]) -> list[Dimension]:
     faults: list[Row] = []
     paths: list[str] = []
     for summary in summaries:
-        faults += summary._faults
+        faults += summary.faults
         paths += summary.varied
     settings = [_build_setting(path, summaries, faults) for path in dict.fromkeys(paths)]
     return [scenario, protocol, *settings]

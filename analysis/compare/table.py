@@ -272,7 +272,7 @@ def _choose_availability(summaries: Sequence[Summary]) -> Iterator[Quantity]:
 
     means = {}
     for summary in summaries:
-        if shares := summary._read_values("availability").values():
+        if shares := summary.values("availability").values():
             means[summary] = fmean(shares)
     column = Column(fill(name, 12), "number", short_title=fill(name.replace("availability", "avail."), 7))
     yield Quantity("availability", column, partial(_format_availability, means))
@@ -332,13 +332,13 @@ def _choose_secondary(summaries: Sequence[Summary]) -> Iterator[Quantity]:
             "leader_changes", _column("elections per run", _Importance.SECONDARY), _format_leader_changes
         )
     for metric in list_labelled():
-        if any(summary._read_values(metric) for summary in summaries):
+        if any(summary.values(metric) for summary in summaries):
             column = _column(f"mean {METRICS[metric].label}", _Importance.SECONDARY)
             yield Quantity(metric, column, partial(format_mean, metric))
 
 
 def _format_leader_changes(summary: Summary) -> str:
-    counts = summary._read_values("leader_changes").values()
+    counts = summary.values("leader_changes").values()
     if not counts:
         return "-"
     mean = fmean(counts)
@@ -349,7 +349,7 @@ def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     """Yield each expectation that is not met, and the percentiles on which all rows have one."""
     checks = []
     for summary in summaries:
-        checks += summary._limits
+        checks += summary.limits
     for name, alike in group_by(checks, attrgetter("name")).items():
         outcomes = {check.outcome for check in alike}
         limits = " or ".join(dict.fromkeys(check.limit for check in alike))
@@ -368,7 +368,7 @@ def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
 
 def _format_expectation(name: str, summary: Summary) -> str:
     """Return the value of a percentile, or else in how many runs an expectation was not met."""
-    check = next((check for check in summary._limits if check.name == name), None)  # the worst is first
+    check = next((check for check in summary.limits if check.name == name), None)  # the worst is first
     if check is None:
         return "-"
     if check.outcome == "unknown":

@@ -55,7 +55,7 @@ def _find_median(times: Distribution) -> Spread | None:
 
 def per_run(runs: Runs, metric: str) -> Spread | None:
     """Return the mean of a total per run, or None if no run measured it."""
-    values = runs._read_values(metric).values()
+    values = runs.values(metric).values()
     is_censored = bool(runs.lower_bounds(metric))
     if not values:
         return None
@@ -86,9 +86,9 @@ def _get_interval(estimate: Estimate | None) -> tuple[float, float] | None:
 def format_election_time(runs: Runs) -> str:
     """Return the median election time, or why there is none."""
     median = runs.percentile("election_time", "p50")
-    if median is not None or not runs._read_values("period"):
+    if median is not None or not runs.values("period"):
         return format_observed(median)
-    leaderless = list(runs._read_values("leaderships").values()).count(0)
+    leaderless = list(runs.values("leaderships").values()).count(0)
     return "no leader" if 2 * leaderless >= runs.runs else "no failover"
 
 
@@ -107,7 +107,7 @@ def _find_median_split_brain(runs: Runs) -> Observed | None:
 
 def format_availability(runs: Runs) -> str:
     """Return the mean availability, or "-" if no run measured it."""
-    shares = runs._read_values("availability").values()
+    shares = runs.values("availability").values()
     return format_time_share(fmean(shares)) if shares else "-"
 
 

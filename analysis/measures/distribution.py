@@ -9,7 +9,6 @@ from typing import NamedTuple, final
 
 from analysis.confidence import Estimate, quantile, rank
 from analysis.formatting import format_seconds, format_value
-from sim.errors import UserError
 from sim.trace.expectation import PERCENTILES
 
 _BARS = "▁▂▃▄▅▆▇█"
@@ -84,7 +83,7 @@ class Distribution:
         return sorted(self.by_seed.values())
 
     @property
-    def _has_lower_bounds(self) -> bool:
+    def has_lower_bounds(self) -> bool:
         return any(observed.censored for observed in self.by_seed.values())
 
     def _split_values(self) -> tuple[list[float], list[float]]:
@@ -106,12 +105,7 @@ class Distribution:
 
         Args:
             name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
-
-        Raises:
-            UserError: There is no percentile of that name.
         """
-        if name not in PERCENTILES:
-            raise UserError(f"unknown percentile {name!r}; choose from {', '.join(PERCENTILES)}")
         probability, needed = PERCENTILES[name]
         if self.runs < needed:
             return None
@@ -121,7 +115,7 @@ class Distribution:
     @property
     def median(self) -> Estimate | None:
         """The median with its 95 % confidence interval, or None if any value is only a lower bound."""
-        if not self.by_seed or self._has_lower_bounds:
+        if not self.by_seed or self.has_lower_bounds:
             return None
         return quantile([value for value, _ in self.by_seed.values()], 0.5)
 

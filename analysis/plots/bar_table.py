@@ -223,8 +223,8 @@ def _measure_bar(metric: str, row: _Row) -> _Bar:
     if metric == "downtime" and runs:
         length_s = fmean(run.value for run in runs)
         # A second leader can hide downtime, so the time in which clients were served in split brain follows.
-        periods = summary._read_values("period")
-        shares = summary._read_values("served_in_split_brain")
+        periods = summary.values("period")
+        shares = summary.values("served_in_split_brain")
         hatched_s = sum(share * periods[seed] for seed, share in shares.items()) / len(runs)
     end_s, _ = max([Observed(length_s + hatched_s), *runs])
     return _Bar(row.y + _MIDDLE, ANOMALY if is_split_brain else row.color, length_s, hatched_s, end_s, runs)

@@ -43,7 +43,7 @@ class Captions:
 
     def _learn_settings(self, summary: Summary) -> None:
         """Note how the user wrote the varied settings of a configuration, which a table no longer shows."""
-        self._faults += summary._faults
+        self._faults += summary.faults
         for path, number in summary.numbers.items():
             self._units[setting_column(path)] = number.unit
         columns = cells(summary.varied, summary.numbers).items()

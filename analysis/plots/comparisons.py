@@ -94,7 +94,7 @@ def draw_comparison(
         return placeholder(axes_or_new(None), "no runs")
     notices = [notice for sweep in loaded for notice in sweep.notices]
     compared = Comparison(summaries, notices, scenarios)
-    cases = compared._cases
+    cases = compared.cases
     title = truncate(escape(cases.title), 190) if has_title else ""
     warnings = _list_warnings(loaded, compared)
 
@@ -193,10 +193,10 @@ def _describe_curves(cases: Cases) -> Iterator[str]:
 def _list_warnings(loaded: Sequence[Sweep], compared: Comparison) -> list[str]:
     """Return what the plot does not show and its reader must know, since a plot is passed on by itself."""
     warnings = [sweep._missing_runs.text for sweep in loaded if sweep.unfinished]
-    if errors := sum(summary._has_finished.count(False) for summary in compared.summaries):
+    if errors := sum(summary.has_finished.count(False) for summary in compared.summaries):
         total = format_count(compared.runs, "run")
         warnings.append(f"The plot leaves out {errors:,} of {total}, which ended with an error.")
-    if refusals := find_refusals(compared._notices):
+    if refusals := find_refusals(compared.notices):
         places = ", ".join(refusal.place for refusal in refusals)
         warnings.append(truncate(f"Not run, because the protocol rejects the settings: {places}.", 300))
 
@@ -204,7 +204,7 @@ def _list_warnings(loaded: Sequence[Sweep], compared: Comparison) -> list[str]:
     for summary in compared.summaries:
         for remark in _list_remarks(summary):
             by_remark.setdefault(remark, []).append(summary)
-    for place, remarks in group_by(by_remark, lambda remark: compared._describe(by_remark[remark])).items():
+    for place, remarks in group_by(by_remark, lambda remark: compared.describe(by_remark[remark])).items():
         warnings.append(f"Warning for {truncate(place, 200)}: {'; '.join(remarks)}.")
     if len(warnings) > MAX_WARNINGS:
         return [*warnings[: MAX_WARNINGS - 1], "Print the sweep to read further warnings."]
@@ -228,8 +228,8 @@ def _qualify_elections(compared: Comparison) -> Iterator[str]:
     }
     for remark, applies in remarks.items():
         if some := list(filter(applies, compared.summaries)):
-            yield f"For {compared._describe(some)}, {remark}."
+            yield f"For {compared.describe(some)}, {remark}."
 
 
 def _lacks_elections(summary: Summary) -> bool:
-    return summary.runs_with_election_time < sum(summary._has_finished)
+    return summary.runs_with_election_time < sum(summary.has_finished)

@@ -64,7 +64,7 @@ def report(source: Source, is_saved: bool = False) -> str:
 
 def note_saved(answer: Answer, sweep: Sweep) -> Answer:
     """Add a note that a replay may differ from saved results. A report does not read the scenario file."""
-    commands = [summary._command for summary in sweep._summaries if summary._command]
+    commands = [summary.command for summary in sweep._summaries if summary.command]
     if not commands:
         return answer
     text = (
@@ -178,7 +178,7 @@ def _choose_seed(summary: Summary) -> int:
     split_seeds = summary.above_zero("split_brain_incidents")
     if summary.status != "pass" or not split_seeds:
         return summary.worst_seed
-    lengths = summary._read_values("split_brain_time")
+    lengths = summary.values("split_brain_time")
     return max(split_seeds, key=lengths.__getitem__)
 
 
@@ -198,7 +198,7 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
     except UserError as error:
         return [Paragraph(f"This run cannot be shown: {error}"), *replay, *settings]
 
-    answer = run._summary._answer()
+    answer = run._summary.answer()
     verdict = answer.conclusion
     assert verdict is not None  # every run has one
     results = [Paragraph(f"{verdict.label}: {verdict.sentences}"), *answer.figures]

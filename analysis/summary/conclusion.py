@@ -61,7 +61,7 @@ def describe_fencing(passed: Sequence[Runs], *, others_failed: bool = False) -> 
     if others_failed:  # a count of only some rows would seem to contradict the table
         return
     if with_rejections and is_one_run:
-        writes = sum(passed[0]._read_values("rejected_writes").values())
+        writes = sum(passed[0].values("rejected_writes").values())
         yield f"Fencing rejected {format_count(writes, 'write')}."
     elif with_rejections:
         yield f"Fencing rejected a former leader's write in {format_count(with_rejections, 'run')}."

@@ -99,7 +99,7 @@ def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:
             longest.format(longest.by_seed.get(run["seed"])),
             run["reason"],
         ]
-        for run in runs._tables.select("runs", "seed", "verdict", "reason")
+        for run in runs.tables.select("runs", "seed", "verdict", "reason")
     ]
     tables = {
         "Checks, each in its worst run": _tabulate_checks(checks),
@@ -133,7 +133,7 @@ def _tabulate_intervals(runs: Runs) -> Table:
 
 def _tabulate_causes(runs: Runs) -> Table:
     """Return how many elections each cause had. A cause may be a guess, so no result depends on it."""
-    changes = runs._tables.select("leader_changes", "cause", "election_time", "election_time" + AT_LEAST)
+    changes = runs.tables.select("leader_changes", "cause", "election_time", "election_time" + AT_LEAST)
     rows = []
     for cause, alike in group_by(changes, itemgetter("cause")).items():
         times = [time_of(change, "election_time") for change in alike]

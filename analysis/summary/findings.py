@@ -21,7 +21,7 @@ from sim.trace.expectation import VIOLATION_PREFIX
 
 def of_single_runs(runs: Runs) -> list[Finding]:
     """Return the findings that any run has, each with the number of such runs and the seed of the worst."""
-    found = [_among(runs, counted.runs, counted.finding) for counted in runs._aggregate.findings.values()]
+    found = [_among(runs, counted.runs, counted.finding) for counted in runs.aggregate.findings.values()]
     return [finding for finding in found if not _is_redundant(finding, found, runs)]
 
 
@@ -51,8 +51,8 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
 
 def of_all_runs(runs: Runs) -> Iterator[Finding]:
     """Yield the findings that depend on how many runs have something, and the notes on the figures."""
-    if runs._read_values("period"):  # at least one run has finished
-        faults = group_by(runs._faults, itemgetter("fault")).values()
+    if runs.values("period"):  # at least one run has finished
+        faults = group_by(runs.faults, itemgetter("fault")).values()
         random = [rows for rows in faults if any(row["random"] for row in rows)]
         yield from _find_late_first_leader(runs, 0 < len(random) == len(faults))
         yield from _on_the_workload(runs, bool(faults))
@@ -60,13 +60,13 @@ def of_all_runs(runs: Runs) -> Iterator[Finding]:
 
 def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Finding]:
     """Yield whether the first leader came too late for the faults."""
-    periods = runs._read_values("period")
+    periods = runs.values("period")
     early = runs.above_zero("early_faults")
     # After a warm-up the wait for a leader is downtime, and the run has a finding of its own.
     skipped = {*_find_seeds_never_served(runs), *runs.above_zero("warm_up_length")}
     slow = {}
     disturbed = {}
-    for seed, time in runs._read_values("startup_time").items():
+    for seed, time in runs.values("startup_time").items():
         if seed in skipped:
             continue
         if time > periods[seed] / 2 > 0:
@@ -86,19 +86,19 @@ def _find_late_first_leader(runs: Runs, are_all_random: bool) -> Iterator[Findin
 
 
 def _find_seeds_never_served(runs: Runs) -> set[int]:
-    outages = runs._read_values("outages")
-    startups = runs._read_values("startup_time")
-    unavailable = (seed for seed, share in runs._read_values("availability").items() if not share)
+    outages = runs.values("outages")
+    startups = runs.values("startup_time")
+    unavailable = (seed for seed, share in runs.values("availability").items() if not share)
     return {seed for seed in unavailable if not outages[seed] or seed not in startups}
 
 
 def _on_the_workload(runs: Runs, has_faults: bool) -> Iterator[Finding]:
     """Yield what the workload could not measure, and the risk of losing its writes."""
-    intervals = runs._read_values("operations.interval").values()
+    intervals = runs.values("operations.interval").values()
     if intervals and has_faults and fmean(intervals) >= 2 * runs.setting("client_deadline"):
         yield Finding("rare-requests", {"interval": fmean(intervals)})
     if runs.setting("is_asynchronous"):
-        changes = runs._tables.select("leader_changes", "new_leader", "planned")
+        changes = runs.tables.select("leader_changes", "new_leader", "planned")
         if any(row["new_leader"] and not row["planned"] for row in changes):
             yield Finding("asynchronous-replication")
 
@@ -110,7 +110,7 @@ def suggest_longer_deadlines(recovery: CheckResult, runs: Runs, notices: Sequenc
     """
     if recovery.outcome == "ok":
         return recovery
-    codes = {counted.finding.code for counted in runs._aggregate.findings.values()}
+    codes = {counted.finding.code for counted in runs.aggregate.findings.values()}
     for notice in notices:
         if notice.code == "impatient-clients" and "requests-failing" in codes:
             return recovery._replace(fix=notice.fields["fix"])
@@ -121,10 +121,10 @@ def on_assumptions(runs: Runs, protocol: str, seems_safe: bool) -> Iterator[Find
     """Yield the limits of the protocol that the runs exceeded, where no harm has drawn attention to that."""
     if runs.setting("fencing") == "fenced":
         return
-    if not runs._tables.has_values("assumptions", "exceeded_by"):
+    if not runs.tables.has_values("assumptions", "exceeded_by"):
         return
     worst_by_limit: dict[tuple[str, float, str], Row] = {}
-    for row in runs._tables.select("assumptions"):
+    for row in runs.tables.select("assumptions"):
         if row["exceeded_by"]:
             limit = row["bound"], row["assumed"], row["property"]
             worst_by_limit[limit] = max(worst_by_limit.get(limit, row), row, key=itemgetter("measured"))

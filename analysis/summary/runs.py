@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterator
 from itertools import compress
 from typing import Any, Self
 
@@ -21,8 +21,6 @@ from analysis.render.catalogue import catalogue
 from analysis.summary.aggregate import Aggregate, merge_aggregates
 from analysis.summary.caching import cached_until_add
 from analysis.summary.chunks import Chunk, ChunkedTables
-from sim.errors import UserError
-from sim.trace.expectation import VIOLATION_PREFIX
 
 TABLES = ("leader_changes", "outages", "faults", "violations", "exceptions", "assumptions")
 """The tables that a summary needs in addition to `runs`."""
@@ -36,25 +34,15 @@ def anomaly_title(metric: str) -> str:
 
 def _require_column(name: str) -> None:
     """Refuse a misspelt metric, which would otherwise look like a problem that no run had."""
-    if name in _COLUMNS:
-        return
-    if name.startswith(VIOLATION_PREFIX):
-        raise UserError(
-            f"a summary has no metric {name!r}. It counts `violations` and `violations.assumptions_broken`, "
-            'but not the violations of each property. For those, use `summary.rows("violations")`, in which '
-            "each row has a `seed`, a `property` and the `count` of its violations"
-        )
-    raise UserError(
-        f"a summary has no metric {name!r}; `leadersim show metrics` lists the names. "
-        "For your own measures, use the DataFrame `Sweep.runs`"
-    )
+    if name not in _COLUMNS:
+        raise KeyError(name)
 
 
 class Runs:
     """The rows of any number of runs. `Summary` adds what follows from them."""
 
     def __init__(self) -> None:
-        self._tables = ChunkedTables()
+        self.tables = ChunkedTables()
 
     def add(self, rows: Rows) -> Self:
         """Add more runs.
@@ -65,91 +53,56 @@ class Runs:
         Returns:
             This summary.
         """
-        self._tables.add(Chunk({table: list(added) for table, added in rows.items()}))
+        self.tables.add(Chunk({table: list(added) for table, added in rows.items()}))
         return self
 
     @property
     def _revision(self) -> int:
-        return self._tables.revision
+        return self.tables.revision
 
     @property
     @cached_until_add
-    def _values(self) -> dict[str, dict[int, Any]]:
-        """The results of `values` so far, by metric."""
-        return {}
-
-    @property
-    @cached_until_add
-    def _rows(self) -> dict[str, list[Row]]:
-        """The results of `rows` so far, by table."""
-        return {}
-
-    @property
-    @cached_until_add
-    def _aggregate(self) -> Aggregate:
-        return merge_aggregates([chunk.aggregate for chunk in self._tables.chunks])
+    def aggregate(self) -> Aggregate:
+        return merge_aggregates([chunk.aggregate for chunk in self.tables.chunks])
 
     @property
     @cached_until_add
     def _seeds(self) -> list[int]:
-        return list(self._tables.column("runs", "seed"))
+        return list(self.tables.column("runs", "seed"))
 
     @property
     @cached_until_add
-    def _has_finished(self) -> list[bool]:
+    def has_finished(self) -> list[bool]:
         """For each run, whether it ended without an exception."""
-        return [not error for error in self._tables.column("runs", "error")]
+        return [not error for error in self.tables.column("runs", "error")]
 
     @property
     def runs(self) -> int:
         """The number of runs."""
-        return self._tables.count("runs")
+        return self.tables.count("runs")
 
-    def rows(self, table: str) -> Sequence[Row]:
-        """Return the rows that the summary is computed from, as dicts with a `seed`.
+    def rows(self, table: str) -> list[Row]:
+        """Return the rows of "runs" or of one of `TABLES`.
 
-        Dicts take several kB for each run. For a large sweep, use `Sweep.table` or `values` instead.
-
-        Args:
-            table: "runs", "leader_changes", "outages", "faults", "violations", "exceptions" or
-                "assumptions".
-
-        Raises:
-            UserError: There is no table of that name.
+        They take several kB for each run, so use `values` if there may be many runs.
         """
-        if table not in ("runs", *TABLES):
-            raise UserError(
-                f"a summary has no table {table!r}; choose from runs, {', '.join(TABLES)}. "
-                "The other tables are DataFrames of the `Result` or the `Sweep`"
-            )
-        if table not in self._rows:
-            self._rows[table] = list(self._tables.select(table))
-        return self._rows[table]
+        return list(self.tables.select(table))
 
     def values(self, metric: str) -> dict[int, Any]:
-        """Return a dict that maps each run's seed to its value of a metric, if the run measured that metric.
+        """Return a metric, or another column of the table of runs, by the seed of each run that measured it.
 
         A duration that was still in progress when its run ended is left out, unless the metric is a total
         such as `split_brain_time`. Use `lower_bounds` to get these unfinished durations.
-
-        Args:
-            metric: The name of a metric, or of another column of the table of runs.
         """
-        if metric not in self._values:  # a caller may look up one seed at a time
-            self._values[metric] = self._read_values(metric)
-        return self._values[metric]
-
-    def _read_values(self, metric: str) -> dict[int, Any]:
-        """Return `values` without keeping them. A screen reads dozens, and each takes 100 bytes per run."""
         return {seed: value for seed, value in self._read(metric) if value is not None}
 
     def _read(self, column: str) -> Iterator[tuple[int, Any]]:
         """Return the seed of each run that ended without an exception, with its value in a column."""
-        if not self._tables.has_values("runs", column):  # most metrics apply only to some workloads
+        if not self.tables.has_values("runs", column):  # most metrics apply only to some workloads
             _require_column(column)
             return iter(())
-        values = self._tables.column("runs", column)
-        return compress(zip(self._seeds, values, strict=True), self._has_finished)
+        values = self.tables.column("runs", column)
+        return compress(zip(self._seeds, values, strict=True), self.has_finished)
 
     def lower_bounds(self, metric: str) -> dict[int, float]:
         """Return the durations of a metric that were still in progress when their runs ended.
@@ -184,25 +137,14 @@ class Runs:
     @property
     def checks_writes(self) -> bool:
         """Whether the runs had a workload with which stale or lost writes could be measured."""
-        return bool(self._read_values("stale_writes") or self._read_values("lost_writes"))
+        return bool(self.values("stale_writes") or self.values("lost_writes"))
 
     def runs_with(self, metric: str) -> int | None:
         """Return the number of runs in which a metric is above zero, or None if no run measured it.
 
         A duration that was still in progress when its run ended counts too.
-
-        In a test, write `assert summary.runs_with("stale_writes") == 0`. With `assert not`, the test would
-        also pass if no run had measured stale writes.
-
-        A run can fail although its metric `violations` is zero, because that metric counts only violations of
-        safety properties while the protocol's assumptions held. It leaves out failed `liveness` checks, and
-        violations that followed a broken assumption, such as a long pause. `rows("violations")` includes
-        these too. One row can stand for several violations of a property, so add up the column `count`.
-
-        Args:
-            metric: The name of a metric, such as "split_brain_incidents".
         """
-        values = self._read_values(metric)
+        values = self.values(metric)
         values.update(self.lower_bounds(metric))
         return sum(map(bool, values.values())) if values else None
 
@@ -215,9 +157,7 @@ class Runs:
         Args:
             metric: The name of a metric.
         """
-        if _COLUMNS.get(metric) == "text":
-            raise UserError(f"the column {metric!r} holds text, so it has no mean; read it with `values`")
-        values = self._read_values(metric)
+        values = self.values(metric)
         return mean([*values.values()]) if values and not self.lower_bounds(metric) else None
 
     def distribution(self, metric: str, label: str = "", affected: bool = False) -> Distribution:
@@ -228,13 +168,7 @@ class Runs:
             label: The label of the distribution. The default is the name of the metric.
             affected: Whether to leave out the runs in which the metric is zero.
         """
-        _require_column(metric)
-        if metric not in METRICS:
-            raise UserError(
-                f"the column {metric!r} is not a metric, so a summary has no distribution or percentile of "
-                "it; read it with `values`"
-            )
-        values = self.above_zero(metric) if affected else self._read_values(metric)
+        values = self.above_zero(metric) if affected else self.values(metric)
         by_seed = {seed: Observed(value) for seed, value in values.items()}
         by_seed |= {seed: Observed(v, True) for seed, v in self.lower_bounds(metric).items()}
         return Distribution(label or metric, METRICS[metric].unit, by_seed, name=metric)
@@ -246,18 +180,9 @@ class Runs:
         bound. The value is always one that was observed (the nearest rank). It can therefore differ from the
         result of pandas, which interpolates by default.
 
-        An entry of `expect:` for the same percentile can be stricter than this method, for three reasons.
-        The expectation does not trust the median of fewer than five runs. It also counts the time for which
-        clients waited for a leader that was never replaced. And for a minimum such as
-        `availability.p99: ">= 99.9%"` it examines the worst runs, whereas this method always sorts the values
-        in ascending order.
-
         Args:
             metric: The name of a metric.
             name: "p50", "p90" (needs 30 runs), "p99" (needs 300 runs) or "max".
-
-        Raises:
-            UserError: There is no metric or percentile of that name.
         """
         return self.distribution(metric).percentile(name)
 
@@ -272,7 +197,7 @@ class Runs:
     @property
     def whole_downtimes(self) -> dict[int, float]:
         """The downtime of each run by its seed, including that after the scenario's `duration`."""
-        times = self._read_values("downtime")
+        times = self.values("downtime")
         for seed, after_end in self.above_zero("downtime_after_end").items():
             times[seed] += after_end
         return times
@@ -284,16 +209,16 @@ class Runs:
 
     @property
     @cached_until_add
-    def _faults(self) -> list[Row]:
+    def faults(self) -> list[Row]:
         """The distinct rows of `faults`, without their seeds and times. Most runs have the same ones."""
         names = "fault", "name", "action", "category", "random", "hits"
-        columns = [self._tables.column("faults", name) for name in names]
+        columns = [self.tables.column("faults", name) for name in names]
         distinct = dict.fromkeys(zip(*columns, strict=True))
         return [dict(zip(names, values, strict=True)) for values in distinct]
 
     @property
-    def _faults_that_hit(self) -> list[tuple[int, Row]]:
-        return sorted({row["fault"]: row for row in self._faults if row["hits"]}.items())
+    def faults_that_hit(self) -> list[tuple[int, Row]]:
+        return sorted({row["fault"]: row for row in self.faults if row["hits"]}.items())
 
     @property
     def distributions(self) -> list[Distribution]:

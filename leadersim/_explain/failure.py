@@ -176,7 +176,7 @@ def finding_to_explain(result: Result) -> Finding | None:
     """
     summary = result._summary
     facts = result.metrics.facts
-    for finding in filter(None, (summary._main_finding, *summary.findings)):
+    for finding in filter(None, (summary.main_finding, *summary.findings)):
         if finding.code == "fenced-split-brain" and facts.is_split_only_on_waking:
             continue  # it did no harm, unlike the outage before it
         if finding.is_serious and (finding.metric or finding.code in ("expectation-failed", "no-leader")):

@@ -152,7 +152,7 @@ def _step_as_dict(step: ChainStep) -> dict[str, object]:
 
 def nothing_to_explain(incident: Result) -> Answer:
     """Return the answer for a run without an outage or a finding that has a cause."""
-    own = incident._summary._answer()
+    own = incident._summary.answer()
     conclusion = Conclusion(
         "inconclusive", "NOTHING TO EXPLAIN", "This run had no outage, and no check has failed."
     )
@@ -161,7 +161,7 @@ def nothing_to_explain(incident: Result) -> Answer:
 
 def answer(incident: Result, explained: Explained, verbose: bool = False) -> Answer:
     """Return the answer for a run that has something to explain. `verbose` adds the raw steps."""
-    own = incident._summary._answer()
+    own = incident._summary.answer()
     happened = Section("What happened", list(_what_happened(incident, explained, verbose)))
     blocks = [*_faults(explained), *_conditions(explained.diagnosis), *_prevention(incident, explained)]
     others = [f for f in own.findings if f != explained.finding and f.code not in WEAK_SCENARIO]
@@ -482,7 +482,7 @@ def _conclusion(incident: Result, explained: Explained) -> Conclusion:
         place = fault.setting or f"fault {number}"
         names.append(f"{fault.name} ({place})")
     sentences = [explained.finding.text, *_causes(explained, names)]
-    if explained.is_outage and summary._is_nothing_unsafe:
+    if explained.is_outage and summary.is_nothing_unsafe:
         sentences.insert(0, NOTHING_UNSAFE)
     label = "CONCLUSION"
     if diagnosis.is_tentative:

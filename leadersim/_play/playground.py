@@ -264,7 +264,7 @@ class Playground:
         result = self._run(setup)
         return {
             **build_drawing(result.metrics),
-            "answer": _shown(result._summary._answer()),
+            "answer": _shown(result._summary.answer()),
             "outcome": _outcome(result._summary),
         }
 

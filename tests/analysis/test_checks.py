@@ -277,7 +277,7 @@ def check_median(events: Sequence[Record], text: str) -> tuple[str, float | None
     assert isinstance(start, RunStarted)
     results = [run([replace(start, seed=seed), *others], expect=[condition]) for seed in range(5)]
     (summary,) = gather(results)._summaries
-    (check,) = summary._limits
+    (check,) = summary.limits
     return check.outcome, check.observed
 
 

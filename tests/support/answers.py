@@ -27,7 +27,7 @@ def finding_of(summary: Summary | Comparison, code: str) -> Finding:
 
 def main_table(summary: Summary | Comparison, verbose: bool = False) -> Table:
     """Return the table of the results."""
-    table = summary._answer(verbose).figures[0]
+    table = summary.answer(verbose).figures[0]
     assert isinstance(table, Table)
     return table
 

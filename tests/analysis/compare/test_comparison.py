@@ -105,9 +105,9 @@ def test_the_conclusion_names_the_split_brain_of_a_row_that_passes(
     comparison = Comparison([split, slow])
 
     assert (split.status, comparison.status) == ("pass", status)
-    assert f"in {count}, and is allowed only because the store is fenced." in comparison._conclusion().text
-    assert ("did not have to reject any write" in comparison._conclusion().text) == (status == "pass")
-    assert "Nothing unsafe" not in comparison._conclusion().text
+    assert f"in {count}, and is allowed only because the store is fenced." in comparison.conclusion().text
+    assert ("did not have to reject any write" in comparison.conclusion().text) == (status == "pass")
+    assert "Nothing unsafe" not in comparison.conclusion().text
 
 
 def test_a_headline_has_only_conditions_that_hold_or_whose_exceptions_are_stated() -> None:

@@ -39,7 +39,7 @@ def read_column(comparison: Comparison, title: str) -> list[str]:
 
 
 def render(comparison: Comparison, width: int, verbose: bool = False) -> str:
-    return terminal.render(comparison._answer(verbose), terminal.OutputCapabilities(width=width))
+    return terminal.render(comparison.answer(verbose), terminal.OutputCapabilities(width=width))
 
 
 def find_rows(screen: str, protocol: str) -> list[list[str]]:
@@ -190,7 +190,7 @@ def test_scenarios_with_their_own_protocols_leave_no_gaps() -> None:
 
 def test_the_last_line_names_a_warning_and_the_heading_an_unequal_number_of_runs() -> None:
     warning = Finding("clients-cut-off", {"share": 0.5})
-    comparison = Comparison([configure("x", "A", [], [])._with_notices([warning]), configure("x", "B", [])])
+    comparison = Comparison([configure("x", "A", [], []).with_notices([warning]), configure("x", "B", [])])
 
-    assert f"warning about {warning.title}" in comparison._conclusion().text
+    assert f"warning about {warning.title}" in comparison.conclusion().text
     assert "1 to 2 runs" in str(comparison)

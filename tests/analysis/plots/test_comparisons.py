@@ -182,7 +182,7 @@ def test_the_plot_has_every_cell_of_the_table_and_a_dot_for_each_run() -> None:
     written = {text.get_text() for text in ax.figure.texts}
     dots = next(line for line in ax.get_lines() if line.get_marker() == "o")
 
-    for row in tabulate(sweep._summary._cases).rows:  # type: ignore[union-attr]
+    for row in tabulate(sweep._summary.cases).rows:  # type: ignore[union-attr]
         assert set(row) <= written
     assert np.ravel(dots.get_xdata()).tolist() == [1, 2, 5]
 
@@ -246,7 +246,7 @@ def test_a_table_that_is_cut_short_says_so(monkeypatch: pytest.MonkeyPatch) -> N
 @pytest.mark.parametrize("metric", [None, "availability"])
 def test_the_plot_says_which_result_a_limitation_of_the_model_affects(metric: str | None) -> None:
     limited = at("etcd", 1, failover(S))
-    limited._notices = (Finding("model-limit", {"notice": "Elections are too rare."}),)
+    limited.notices = (Finding("model-limit", {"notice": "Elections are too rare."}),)
 
     assert "etcd: Elections are too rare." in read_words(
         draw(limited, at("raft", 1, failover(S)), metric=metric)
@@ -267,7 +267,7 @@ def test_the_plot_says_which_election_time_is_no_plain_failover(metric: str | No
 def test_the_caption_admits_that_it_leaves_out_warnings() -> None:
     summaries = [at(label, 10, failover(S)) for label in "ABCDEF"]
     for summary in summaries:
-        summary._notices = (Finding("model-limit", {"notice": f"{summary.protocol} is off."}),)
+        summary.notices = (Finding("model-limit", {"notice": f"{summary.protocol} is off."}),)
     words = read_words(draw(*summaries))
 
     assert "F is off" not in words

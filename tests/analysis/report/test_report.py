@@ -182,7 +182,7 @@ def test_run_in_which_nothing_happened_has_a_report() -> None:
     """The conclusion and the lanes say that it never had a leader."""
     page = report(nothing_happened())
 
-    assert str(nothing_happened()._summary._main_finding) in unescape(page)
+    assert str(nothing_happened()._summary.main_finding) in unescape(page)
     assert viewer_data(page)[0]["outages"] == [[0, 1_000_000, "never had a leader", "", ""]]
 
 

@@ -40,7 +40,7 @@ SPLIT = [*PAUSE, LostLeadership(7 * S, "n1", 1, "lease lost")]
 
 def conclusion(summary: Summary | Comparison) -> str:
     """Return the sentences that follow the verdict."""
-    found = summary._answer().conclusion
+    found = summary.answer().conclusion
     assert found is not None
     return found.sentences
 
@@ -106,8 +106,8 @@ def test_fenced_split_brain_is_reported_but_passes() -> None:
     rejected = [*PAUSE, WriteReachedStore(6 * S, "r1", "n1", 1, False, 2), SPLIT[-1]]
     fenced = ten_seconds(*rejected, resources=("r1",), fenced=True)._summary
 
-    assert fenced._main_finding == finding_of(fenced, "fenced-split-brain")
-    assert fenced._main_finding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
+    assert fenced.main_finding == finding_of(fenced, "fenced-split-brain")
+    assert fenced.main_finding.fields == {"duration": 2, "incidents": 1, "rejected": 1}
     assert fenced.status == "pass"
     assert ten_seconds(*SPLIT, needs_quorum_to_serve=False).status == "fail"
 
@@ -163,7 +163,7 @@ def test_a_limit_that_only_a_workload_could_decide_says_so() -> None:
     run = ten_seconds(SLOW, clients=())
     summary = replace(run, expect=(Expectation("downtime", "<", 9, "< 9s"),))._summary
 
-    assert (summary.status, summary._main_finding) == ("inconclusive", finding_of(summary, "needs-workload"))
+    assert (summary.status, summary.main_finding) == ("inconclusive", finding_of(summary, "needs-workload"))
     assert (run.status, "time with a leader" in str(run._summary)) == ("pass", True)
 
 
@@ -216,7 +216,7 @@ def test_the_violation_that_fails_a_run_decides_its_verdict() -> None:
     """An earlier one that the scenario expects does not hide it."""
     allowed = Expectation("violations.log_matching", ">=", 1, ">= 1")
     both = [Violated(8 * S, name, ("n1",), "x", "") for name in ("log_matching", "monotone_term")]
-    deciding = replace(ten_seconds(*both), expect=(allowed,))._summary._main_finding
+    deciding = replace(ten_seconds(*both), expect=(allowed,))._summary.main_finding
 
     assert deciding is not None
     assert deciding.fields["property"] == "monotone_term"
@@ -240,7 +240,7 @@ def test_causes_have_rows_only_in_the_details() -> None:
     summary = summary_of(
         lambda seed: failover((1 + 4 * (seed % 2)) * S, number=seed % 2), 4, faults=("x", "y")
     )
-    (causes,) = (block for block in summary._answer(verbose=True).blocks if "cause" in repr(block))
+    (causes,) = (block for block in summary.answer(verbose=True).blocks if "cause" in repr(block))
 
     assert main_table(summary).rows[0][:4] == ["election time", "4/4", "1.0 s", "5.0 s"]
     assert isinstance(causes, Section)
@@ -350,4 +350,4 @@ def test_the_verdict_counts_all_failed_runs_if_its_first_problem_is_in_fewer() -
     runs = [stale, SPLIT, SPLIT, []]
     summary = summary_of(runs.__getitem__, 4, needs_quorum_to_serve=False, resources=("r1",))
 
-    assert "In all, 3 of 4 runs failed." in summary._conclusion().text
+    assert "In all, 3 of 4 runs failed." in summary.conclusion().text

@@ -34,8 +34,8 @@ def test_client_behind_a_lasting_partition_is_only_named() -> None:
     summary = run_raft(DATABASE, "faults: [{at: 5s, isolate: c1}]")._summary
 
     assert summary.status == "pass"
-    assert summary._main_finding is not None
-    assert summary._main_finding.code == "clients-cut-off"
+    assert summary.main_finding is not None
+    assert summary.main_finding.code == "clients-cut-off"
 
 
 def test_quorum_that_has_returned_is_no_reason_for_the_end() -> None:

@@ -73,7 +73,7 @@ def test_a_comparison_has_a_column_only_for_a_limit_that_is_not_met() -> None:
 
 def test_the_last_line_names_a_broken_limit_beside_the_harm() -> None:
     cut_off = {"workload": "external-store", "faults": [{"at": "1s", "partition": ["leader", "others"]}]}
-    conclusion = leadersim.run(CRASH | cut_off | {"expect": {"leader_changes": 0}})._summary._conclusion()
+    conclusion = leadersim.run(CRASH | cut_off | {"expect": {"leader_changes": 0}})._summary.conclusion()
 
     assert conclusion.text.endswith("split brain, and did not meet the expectation for leader_changes.")
 
@@ -87,7 +87,7 @@ def test_the_finding_that_fails_a_sweep_is_not_crowded_out() -> None:
     for scenario in scenarios[:3]:
         scenario["expect"] = {"split_brain_incidents": ">= 1"}
 
-    conclusion = leadersim.sweep(scenarios, seeds=1, jobs=1)._summary._answer().conclusion
+    conclusion = leadersim.sweep(scenarios, seeds=1, jobs=1)._summary.answer().conclusion
 
     assert conclusion is not None
     assert conclusion.text.startswith(

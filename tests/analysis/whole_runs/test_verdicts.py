@@ -71,7 +71,7 @@ def test_one_seed_shows_a_random_fault_or_demanded_harm(
     sweep = leadersim.sweep(path, seeds=8, jobs=1)
 
     assert set(sweep.runs["verdict"]) > {expected}
-    assert (sweep.status, sweep._summary.not_passed) == (expected, [])
+    assert (sweep.status, sweep._summaries[0].not_passed) == (expected, [])
     assert status(["run", path, "--seeds", "8", "--jobs", "1"]) == 0
 
 

@@ -93,7 +93,7 @@ def test_what_a_scenario_asks_for_must_take_place(more: dict[str, Any], reason: 
     summary = leadersim.run(RAFT | {"warm_up": "0s"} | more)._summary
 
     assert summary.status == "inconclusive"
-    assert (summary._main_finding and summary._main_finding.code) == reason
+    assert (summary.main_finding and summary.main_finding.code) == reason
 
 
 @pytest.mark.parametrize("metric", ["gaps.claimed.longest", "gaps.no_majority"])

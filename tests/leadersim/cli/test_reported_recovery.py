@@ -90,7 +90,7 @@ def test_a_scenario_that_ends_before_its_faults_have_played_out(
         write_scenario(tmp_path, f"duration: 30s\nprotocol: kubernetes\nfaults: [{fault}]")
     )._summary
 
-    assert (summary._main_finding and summary._main_finding.code) == reason
+    assert (summary.main_finding and summary.main_finding.code) == reason
     assert summary.ok == (reason is None)
 
 

@@ -63,10 +63,10 @@ def test_fuzz_finds_a_mutant_and_leaves_a_scenario_that_fails(
     again = leadersim.run(tmp_path / "mutant.yaml")
     assert {each.property for each in again.violations} == {"exclusive_leadership"}
     assert again.verdict.status == "fail"
-    assert again._summary._main_finding is not None
+    assert again._summary.main_finding is not None
     assert (found.findings[0].code, found.findings[0].text) == (
         "invariant-violated",
-        again._summary._main_finding.text,
+        again._summary.main_finding.text,
     )
     assert found.as_dict()["counterexample"]["file"] in str(found)
     assert leadersim.run(found.scenario, protocol="lock-server").verdict.ok

@@ -106,7 +106,7 @@ def test_an_unfinished_summary_does_not_suggest_other_options(monkeypatch: pytes
         leadersim.sweep("leader-crash-stop", jobs=1, overrides={"expect": {"downtime.p90": "< 9s"}})
     summary = vars(raised.value)["sweep"]._summary
 
-    assert TO_DECIDE not in [step.label for step in summary._answer().steps]
+    assert TO_DECIDE not in [step.label for step in summary.answer().steps]
 
 
 def test_an_interrupt_never_leaves_half_a_run(monkeypatch: pytest.MonkeyPatch) -> None:

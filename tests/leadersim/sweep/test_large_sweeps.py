@@ -50,8 +50,8 @@ def assert_same(found: object, expected: Sweep) -> None:
     assert isinstance(found, Sweep)
     assert found._summary.as_dict() == expected._summary.as_dict()
     for table in STORED:
-        found_rows = found._summaries[0]._tables.select(table)
-        expected_rows = expected._summaries[0]._tables.select(table)
+        found_rows = found._summaries[0].tables.select(table)
+        expected_rows = expected._summaries[0].tables.select(table)
         assert list(found_rows) == list(expected_rows)
     assert_frame_equal(found.runs, expected.runs, check_exact=True)
 

@@ -68,7 +68,7 @@ def fuzz(module: ModuleType, jobs: int | None) -> Answer:
 
 
 def explain(module: ModuleType, jobs: int | None) -> Answer:
-    return leadersim.explain(scenario_of(module), jobs=jobs).incident._summary._answer()
+    return leadersim.explain(scenario_of(module), jobs=jobs).incident._summary.answer()
 
 
 def list_codes(answer: Answer) -> set[str]:

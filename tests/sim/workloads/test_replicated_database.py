@@ -36,7 +36,7 @@ def test_clients_that_stay_with_the_old_primary_lose_all_its_writes() -> None:
     assert result.metrics["lost_write_period"] == pytest.approx(10, abs=0.25)
     assert result.metrics["split_brain_time"] == pytest.approx(5)
     assert result.verdict.status == "fail"
-    assert result._summary._main_finding == finding_of(result._summary, "lost-write")
+    assert result._summary.main_finding == finding_of(result._summary, "lost-write")
     assert result.metrics["election_time"] == 5
     assert result.metrics["failover_time"] == pytest.approx(10.1, abs=0.1)  # the first write after 20 s
     assert result.metrics["downtime"] == pytest.approx(0.1, abs=0.1)
