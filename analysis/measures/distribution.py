@@ -84,6 +84,7 @@ class Distribution:
 
     @property
     def has_lower_bounds(self) -> bool:
+        """Whether any run ended before its value was known."""
         return any(observed.censored for observed in self.by_seed.values())
 
     def _split_values(self) -> tuple[list[float], list[float]]:

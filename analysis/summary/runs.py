@@ -63,6 +63,7 @@ class Runs:
     @property
     @cached_until_add
     def aggregate(self) -> Aggregate:
+        """The checks and findings of all runs, merged."""
         return merge_aggregates([chunk.aggregate for chunk in self.tables.chunks])
 
     @property
@@ -215,10 +216,6 @@ class Runs:
         columns = [self.tables.column("faults", name) for name in names]
         distinct = dict.fromkeys(zip(*columns, strict=True))
         return [dict(zip(names, values, strict=True)) for values in distinct]
-
-    @property
-    def faults_that_hit(self) -> list[tuple[int, Row]]:
-        return sorted({row["fault"]: row for row in self.faults if row["hits"]}.items())
 
     @property
     def distributions(self) -> list[Distribution]:

@@ -1,4 +1,4 @@
-"""A misspelt metric is an error, or `assert not summary.runs_with("split_brain")` would always pass."""
+"""A misspelt metric is an error, or it would look like a problem that no run had."""
 
 from __future__ import annotations
 
