@@ -93,14 +93,18 @@ def _describe_pause(broken: BrokenAssumption, violation: Violated, facts: Facts)
 
     If the first node of the violation, such as the old leader, was paused for too long, that pause is chosen.
     """
-    pauses = [(False, broken.measured, broken.where)]
+    candidates = [(False, broken.measured, broken.where, "")]
     for pause in facts.timeline.interruptions:
         if type(pause.start) is not Paused or pause.from_ns > violation.at_ns:
             continue
-        to_ns = facts.duration_ns if pause.to_ns is None else pause.to_ns
+        to_ns = pause.to_ns
+        qualifier = ""
+        if to_ns is None:
+            to_ns = facts.duration_ns
+            qualifier = "at least "
         was_too_long = min(to_ns, violation.at_ns) - pause.from_ns > broken.assumed
         is_involved = pause.node in violation.nodes[:1]
         if was_too_long and (is_involved or pause.node == broken.where):
-            pauses.append((is_involved, to_ns - pause.from_ns, pause.node))
-    _, length_ns, node = max(pauses)
-    return f"{node} was paused for {format_duration(length_ns)}"
+            candidates.append((is_involved, to_ns - pause.from_ns, pause.node, qualifier))
+    _, length_ns, node, qualifier = max(candidates)
+    return f"{node} was paused for {qualifier}{format_duration(length_ns)}"

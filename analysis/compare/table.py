@@ -31,7 +31,7 @@ from analysis.grouping import group_by
 from analysis.measures.distribution import format_observed
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS, list_labelled
-from analysis.render import LABELS, Column, Table
+from analysis.render import LABELS, Column, Finding, Table
 from analysis.render.blocks import MARKS
 from analysis.summary.expectations import format_breaches, format_worst
 from analysis.summary.figures import (
@@ -299,7 +299,7 @@ def _choose_problems(summaries: Sequence[Summary]) -> Iterator[Quantity]:
         if any(summary.runs_with(metric) for summary in summaries):
             occurred.append(metric)
     # A stale write matters to the user for what it led to, such as a duplicate job.
-    named_by_workload = [metric for metric in occurred if metric != "stale_writes" and METRICS[metric].harm]
+    named_by_workload = [metric for metric in occurred if metric != "stale_writes" and _is_serious(metric)]
     worst = (named_by_workload or occurred)[:1]
     for metric in occurred:
         importance = _Importance.STALE_WRITES if metric == "stale_writes" else _Importance.FURTHER_PROBLEM
@@ -312,6 +312,10 @@ def _choose_problems(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     if any(map(count_runs_with_rejections, summaries)):
         column = Column("stale write\nrejected", "number", short_title="write\nrejected")
         yield Quantity("rejected_writes", column, format_rejections)
+
+
+def _is_serious(anomaly: str) -> bool:
+    return Finding(ANOMALY_CODES[anomaly]).is_serious
 
 
 def _choose_secondary(summaries: Sequence[Summary]) -> Iterator[Quantity]:

@@ -8,7 +8,7 @@ from copy import copy
 from matplotlib.axes import Axes
 
 from analysis.checks import HARM_NOT_SIMULATED
-from analysis.compare.cases import Cases, Scenarios, describe_only_protocol, find_refusals, tabulate_protocols
+from analysis.compare.cases import Cases, Scenarios, describe_only_protocol, find_refusals, find_shared
 from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import Dimension, dimensions, join_dimensions
 from analysis.compare.three_results import is_election_blocked, is_same_leader_elected
@@ -109,6 +109,9 @@ def draw_comparison(
         notes += _qualify_elections(compared)
     if metric is None:
         notes = [*_describe_curves(cases), *notes]
+        if not compared.ok:  # an outline does not say what failed
+            verdict = compared.conclusion()
+            notes.insert(0, truncate(f"{verdict.label}: {verdict.sentences}", 300))
     else:  # a paper has its own caption, which needs only what would otherwise mislead
         title = ""
     return draw_curves(panels, across, lines, title, "\n".join(map(escape, [*notes, *warnings])))
@@ -184,10 +187,15 @@ def _changes_with(dimension: Dimension, other: Dimension) -> bool:
 
 def _describe_curves(cases: Cases) -> Iterator[str]:
     yield f"{cases.conditions_of_curves}. Whiskers are 95% confidence intervals, if there are enough runs."
-    if protocols := tabulate_protocols(cases):
-        yield "; ".join(": ".join(row[:2]) for row in protocols.rows)  # each with its timeout
-    else:
+    if len(cases.protocols) == 1:
         yield f"Protocol: {describe_only_protocol(cases)}"
+        return
+    timeouts = []
+    for protocol in cases.protocols:
+        if timeout := find_shared(cases.list_summaries(protocol), "main_timeout"):
+            timeouts.append(f"{protocol}: {timeout}")
+    if timeouts:
+        yield "; ".join(timeouts)
 
 
 def _list_warnings(loaded: Sequence[Sweep], compared: Comparison) -> list[str]:
@@ -216,7 +224,9 @@ def _list_remarks(summary: Summary) -> Iterator[str]:
         if finding.code in (MODEL_LIMIT, HARM_NOT_SIMULATED):  # only the text says which result is off
             yield finding.fields["notice"].removesuffix(".")
         elif finding.is_serious and finding.code not in TABULATED:
-            yield finding.title
+            is_moot = finding.verdict == "inconclusive" and summary.status == "fail"
+            if not is_moot:
+                yield finding.title
 
 
 def _qualify_elections(compared: Comparison) -> Iterator[str]:

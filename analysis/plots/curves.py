@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Mapping, Sequence
 from functools import partial
 from math import ceil, nan
+from textwrap import fill
 from typing import NamedTuple
 
 import numpy as np
@@ -142,7 +143,7 @@ def draw_curves(panels: Sequence[Panel], across: Dimension, lines: Lines, title:
         ax = figure.add_subplot(rows, columns, number)
         _draw_panel(ax, panel, axis, positions, lines)
         if is_single:
-            ax.set_ylabel(f"{panel.title}\n{panel.statistic}")
+            ax.set_ylabel(f"{fill(panel.title, 28)}\n{panel.statistic}")
         else:
             ax.set_ylabel(panel.statistic)
             title_text = ax.set_title(panel.title, loc="left", weight="bold")

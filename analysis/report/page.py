@@ -145,7 +145,7 @@ def _of_many_runs(sweep: Sweep) -> Answer:
         figures=list(map(_fit_to_phone, answer.figures)),
         blocks=blocks,
         steps=[step for step in answer.steps if Code(step.command) not in opened],
-        tabulated=set(answer.tabulated) - {"expectation-failed"},  # the plot does not show expectations
+        tabulated=set(answer.tabulated) - {"expectation-failed"},  # curves do not show expectations
     )
 
 

@@ -89,12 +89,8 @@ def is_serious_anomaly(finding: Finding) -> bool:
     return finding.is_serious and finding.metric in ANOMALY_CODES
 
 
-def list_allowed_problems(findings: Sequence[Finding]) -> list[Reason]:
-    """Return the anomalies and errors among the findings of runs that pass."""
-    return [("had", finding.title) for finding in findings if _is_problem(finding)]
-
-
-def _is_problem(finding: Finding) -> bool:
+def is_problem(finding: Finding) -> bool:
+    """Return whether a finding reports an anomaly or an error, rather than a risk."""
     return finding.metric in ANOMALY_CODES or finding.severity is Severity.ERROR
 
 
@@ -103,7 +99,7 @@ def mention_warnings(configurations: Sequence[Sequence[Finding]]) -> Iterator[st
     titles = []
     for findings in configurations:
         for finding in findings:
-            is_told_elsewhere = _is_problem(finding) or finding.code in (*TABULATED, MODEL_LIMIT)
+            is_told_elsewhere = is_problem(finding) or finding.code in (*TABULATED, MODEL_LIMIT)
             if finding.is_serious and not is_told_elsewhere:
                 titles.append(finding.title)
     distinct = list(dict.fromkeys(titles))

@@ -12,7 +12,7 @@ from analysis.render import Column, Table
 from analysis.summary.runs import Runs
 from sim.trace.expectation import split_percentile
 
-_TITLES = ("observed", "worst run", "affected runs")
+_TITLES = ("observed", "worst run", "failed runs", "undecided runs")
 _OUTCOMES = {"ok": "ok", "failed": "FAILED", "unknown": "UNKNOWN"}
 
 
@@ -25,7 +25,7 @@ def tabulate_expectations(checks: Sequence[CheckResult], runs: Runs) -> Table:
     for title in _TITLES:
         cells = [own.get(title, "") for own in figures]
         if any(cells):
-            if has_words and title != "affected runs":
+            if has_words and title in ("observed", "worst run"):
                 columns.append(Column(title))
             else:
                 columns.append(Column(title, "number"))
@@ -37,10 +37,8 @@ def tabulate_expectations(checks: Sequence[CheckResult], runs: Runs) -> Table:
 def _list_figures(check: CheckResult, runs: Runs) -> dict[str, str]:
     if runs.runs == 1 or split_percentile(check.name, METRICS)[1]:  # there is only one value
         return {"observed": format_worst(check)}
-    return {
-        "worst run": format_worst(check),
-        "affected runs": format_breaches(check, runs),
-    }
+    counted = "failed runs" if check.outcome == "failed" else "undecided runs"
+    return {"worst run": format_worst(check), counted: format_breaches(check, runs)}
 
 
 def format_worst(check: CheckResult) -> str:

@@ -194,3 +194,9 @@ def test_the_last_line_names_a_warning_and_the_heading_an_unequal_number_of_runs
 
     assert f"warning about {warning.title}" in comparison.conclusion().text
     assert "1 to 2 runs" in str(comparison)
+
+
+def test_a_comparison_without_runs_has_nothing_to_replay() -> None:
+    comparison = Comparison([Summary("x", "A"), Summary("x", "B")])
+
+    assert comparison.as_dict()["text"]["steps"] == []

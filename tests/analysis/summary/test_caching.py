@@ -49,7 +49,9 @@ def read_properties(holder: object) -> dict[str, str]:
     for name in dir(type(holder)):
         is_property = isinstance(getattr(type(holder), name), property | cached_property)
         if is_property and not name.startswith("_"):
-            values[name] = str(getattr(holder, name))
+            value = getattr(holder, name)
+            shows_only_address = type(value).__repr__ is object.__repr__
+            values[name] = str(vars(value) if shows_only_address else value)
     return values
 
 

@@ -5,7 +5,7 @@ from __future__ import annotations
 import pytest
 
 import leadersim
-from analysis.render import terminal
+from analysis.render import Table, terminal
 from tests.support.runs import make_scenario
 
 DRIFT = "comparison/partitioned-with-drift"
@@ -60,7 +60,13 @@ def test_the_verdict_of_a_comparison_names_the_problem_of_the_workload() -> None
     scenario = make_scenario("lease", "20s", pause, workload=jobs)
     sweep = leadersim.sweep(scenario, vary={"timeout": ["2s", "3s"]}, seeds=2, jobs=1)
 
+    table = sweep._answer().figures[0]
+
     assert "duplicate jobs" in read_words(sweep).partition("FAILED The")[2]
+    assert isinstance(table, Table)
+    importance = {column.title: column.importance for column in table.columns}
+    assert importance["duplicate\njobs"] is None  # so no terminal leaves it out
+    assert importance["stale\nwrites"] is not None
 
 
 @pytest.mark.parametrize(
@@ -93,3 +99,19 @@ def test_an_expectation_with_another_limit_in_each_scenario_has_one_column() -> 
     table = leadersim.sweep([strict, lax], seeds=2, jobs=1).as_dict()["text"]["figures"][0]
 
     assert [row[-1] for row in table["rows"]] == ["2/2", "0/2"]
+
+
+def test_a_setting_that_is_varied_over_one_value_is_in_the_heading() -> None:
+    sweep = leadersim.sweep(make_scenario("raft", "2s"), vary={"network.loss": ["5%"]}, seeds=2, jobs=1)
+
+    assert "with network.loss=5%" in str(sweep)
+
+
+def test_a_minor_problem_is_named_for_the_rows_that_fail_too() -> None:
+    jobs = {"name": "job-scheduler", "fenced": True}
+    crash = {"at": "2s", "crash": "leader"}
+    scenario = make_scenario("lease", "30s", crash, workload=jobs, expect={"election_time": "< 7s"})
+    sweep = leadersim.sweep(scenario, vary={"timeout": ["5s", "15s"]}, seeds=1, jobs=1)
+
+    assert sweep.configurations["verdict"].tolist() == ["pass", "fail"]
+    assert "The runs of every configuration had late jobs" in read_words(sweep)

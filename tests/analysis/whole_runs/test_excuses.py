@@ -7,6 +7,7 @@ from dataclasses import replace
 import pytest
 
 import leadersim
+from leadersim._cli.output.screens import overview
 from leadersim.examples import lease
 from protocols.api import NodeId
 from tests.support.runs import Entry, make_scenario
@@ -69,6 +70,22 @@ def test_the_verdict_gives_the_whole_pause_of_the_old_leader_and_uses_the_names_
     assert f"{old} had not stepped down when {new} took over." in read_verdict(result)
     assert f"because {old} was paused for 9.0 s," in read_verdict(result)
     assert "Nothing unsafe" not in read_verdict(result)
+
+
+def test_a_pause_that_outlasts_the_run_is_a_lower_bound() -> None:
+    (note,) = list_notes(leadersim.run(build({"at": "1s", "pause": "leader", "for": "2h"})))
+
+    assert "was paused for at least" in note.text
+
+
+def test_an_overview_of_scenarios_gives_the_excuse_of_each() -> None:
+    long_pause = {"at": "7s", "pause": "leader", "for": "2500ms"}
+    scenarios = [build(PARTITION, HARMLESS_PAUSE, name="short"), build(PARTITION, long_pause, name="long")]
+    summaries = [leadersim.run(scenario)._summary for scenario in scenarios]
+    notes = " ".join(map(str, overview(summaries, 2, ()).listed))
+
+    assert "paused for 1 ms" in notes
+    assert "paused for 2.5 s" in notes
 
 
 def test_a_comparison_names_every_broken_assumption_once() -> None:

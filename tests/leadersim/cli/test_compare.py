@@ -47,7 +47,7 @@ def test_a_lease_that_only_timing_spared_is_inconclusive(pause: str, fenced: boo
     assert result._summaries[0].status == ("pass" if passes else "inconclusive")
     if not passes:
         assert "workload.work" in str(result)
-        assert "late" not in str(result).partition("verdict")[0]  # a mere note must not displace a harm
+        assert "duplicate" in str(result).partition("verdict")[0]  # late jobs must not displace this column
 
 
 def test_the_fix_of_a_broken_rule_suits_all_protocols() -> None:
@@ -124,7 +124,7 @@ def test_a_random_timeout_is_named_when_the_timeout_is_varied() -> None:
     scenario = WARM | {"duration": "1s"}
     varied = compare(scenario, ["raft", "lease"], vary={"timeout": ["1s", "3s"]}, seeds=1, jobs=1)
 
-    assert "random, 1s to 2s, and others" in " ".join(str(varied).split())
+    assert "timeout in its first row needs raft random, 1s to 2s" in " ".join(str(varied).split())
 
 
 @pytest.mark.parametrize(("settings", "is_named"), [({"timeout": "3s"}, True), ({}, False)])
