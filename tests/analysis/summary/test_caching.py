@@ -50,7 +50,7 @@ def read_properties(holder: object) -> dict[str, str]:
         is_property = isinstance(getattr(type(holder), name), property | cached_property)
         if is_property and not name.startswith("_"):
             value = getattr(holder, name)
-            shows_only_address = type(value).__repr__ is object.__repr__
+            shows_only_address = repr(value) == object.__repr__(value)
             values[name] = str(vars(value) if shows_only_address else value)
     return values
 
