@@ -24,8 +24,7 @@ from analysis.compare.cases import Cases, tabulate_protocols
 from analysis.compare.table import list_footnotes, tabulate
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Rows
-from analysis.render import Answer, Table
-from analysis.render.finding import EXCUSED
+from analysis.render import Table
 from analysis.render.lanes import build_drawing
 from analysis.render.lanes.animation import animation, window
 from analysis.result import Result
@@ -264,7 +263,7 @@ class Playground:
         result = self._run(setup)
         return {
             **build_drawing(result.metrics),
-            "answer": _shown(result._summary.answer()),
+            "answer": _shown(result._summary),
             "outcome": _outcome(result._summary),
         }
 
@@ -420,16 +419,17 @@ def _store_note(topology: Topology) -> str:
     )
 
 
-def _shown(answer: Answer) -> dict[str, Any]:
+def _shown(summary: Summary) -> dict[str, Any]:
     """Return the conclusion, the main results and the findings, as `Answer` in page/src/play/setup.ts."""
-    conclusion = answer.conclusion
-    assert conclusion is not None  # every run has a verdict
+    answer = summary.answer()
+    # The page has one line for the verdict, so an excused violation is listed with the other findings.
+    conclusion = summary.conclusion().qualify(summary.findings)
     return {
         "status": conclusion.status,
         "label": conclusion.label,
         "text": conclusion.sentences,
         "figures": [row for block in answer.figures[:1] if isinstance(block, Table) for row in block.rows],
-        "findings": [finding.as_dict() for finding in replace(answer, tabulated=[EXCUSED]).listed],
+        "findings": [finding.as_dict() for finding in replace(answer, tabulated=()).listed],
     }
 
 
