@@ -1,4 +1,4 @@
-"""The table of a comparison, which the terminal, pages, notebooks and the course all show.
+"""The table of a comparison, which the terminal, pages, notebooks and plots all show.
 
 Each configuration is a row, and each cell has one number. The three results are always shown, and other
 columns only if they report a problem or differ between rows.

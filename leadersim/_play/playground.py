@@ -21,7 +21,7 @@ from urllib.parse import parse_qs, urldefrag
 import yaml
 
 from analysis.compare.cases import Cases, tabulate_protocols
-from analysis.compare.table import list_footnotes, tabulate
+from analysis.compare.table import choose_quantities, list_footnotes
 from analysis.formatting import format_duration, format_value
 from analysis.measures.columns import Rows
 from analysis.render import Table
@@ -64,6 +64,8 @@ NO_ELECTION = "leadersim._play.no_election:SPEC"
 """The only module that a lesson may load."""
 MAX_FAULTS = 50
 COMPARED_SEEDS = 10
+_COMPARED = ("election_time", "split_brain_time", "split_brain_time.p50", "availability", "rejected_writes")
+"""The columns of a comparison that a lesson shows. More would not fit on a phone."""
 ANIMATED_MESSAGES = 15_000
 """About how many messages the page gets at a time. It asks for more when its cursor leaves them."""
 TIMEOUT_FACTOR = 20
@@ -275,7 +277,7 @@ class Playground:
         """Make the first `count` runs of the lesson's table, and return the table once a seed is complete.
 
         The page asks for one more run at a time, so that its other calls need not wait. Each row has the
-        `cells` that `leadersim compare` prints, and the `setup` of a run to watch.
+        main `cells` that `leadersim compare` prints, and the `setup` of a run to watch.
         """
         summaries = {cell: Summary(*cell) for cell in product(self.rows, self.protocols)}
         if not 0 < count <= COMPARED_SEEDS * len(summaries):
@@ -285,9 +287,10 @@ class Playground:
         if count % len(summaries):
             return None
         cases = Cases(list(summaries.values()), {}, ())
-        table = tabulate(cases)
+        quantities = [each for each in choose_quantities(cases.list_summaries()) if each.key in _COMPARED]
         rows = []
-        for summary, (_, _, *cells) in zip(cases.list_summaries(), table.rows, strict=True):
+        for summary in cases.list_summaries():
+            cells = [quantity.cell(summary) for quantity in quantities]
             setup = self._set_up_cell(summary.scenario, summary.protocol, _choose_seed(summary))
             rows.append({"cells": cells, "setup": setup})
         notes = [f"{mark} {meaning}" for mark, meaning in list_footnotes(cases.list_summaries())]
@@ -299,7 +302,7 @@ class Playground:
                 ]
                 notes.append(f"{protocol}: {'; '.join(traits)}.")
         return {
-            "columns": [column.title for column in table.columns[2:]],
+            "columns": [quantity.column.title for quantity in quantities],
             "rows": rows,
             "notes": notes,
         }

@@ -336,7 +336,7 @@ def test_the_last_lesson_has_the_runs_of_the_shipped_comparison() -> None:
     runs, table = compared.runs, compared._summary.as_dict()["text"]["figures"][0]["rows"]
     shown: Any = shipped("16-comparison").compare(len(runs))
 
-    assert [row["cells"] for row in shown["rows"]] == [row[2:] for row in table]
+    assert [row["cells"] for row in shown["rows"]] == [[*row[2:5], *row[6:]] for row in table]  # no downtime
     for row, protocol, digest in zip(runs.scenario, runs.protocol, runs.digest, strict=True):
         assert shipped("16-comparison").draw(cell(row, protocol) | {"seed": 0})["digest"] == digest
 
