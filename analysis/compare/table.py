@@ -39,7 +39,6 @@ from analysis.summary.figures import (
     count_runs_with_rejections,
     format_mean,
     format_runs_with,
-    has_lasting_split,
     has_several_elections,
     has_slow_failover,
 )
@@ -134,7 +133,7 @@ def list_footnotes(summaries: Sequence[Summary]) -> list[tuple[str, str]]:
     used = set()
     for summary in summaries:
         used.add(_mark_election_time(summary))
-        if has_lasting_split(summary):
+        if summary.runs_with("split_brain_share"):
             used.add(_TWO_LEADERS)
         if any(summary.lower_bounds(metric) for metric in (*TIMES, "split_brain_time", "longest_outage")):
             used.add(_AT_LEAST)
@@ -286,7 +285,7 @@ def _format_availability(means: dict[Summary, float], summary: Summary) -> str:
     if summary not in means:
         return "-"
     text = format_time_share(means[summary], like=min(means.values()))
-    return text + _TWO_LEADERS if has_lasting_split(summary) else text
+    return text + _TWO_LEADERS if summary.runs_with("split_brain_share") else text
 
 
 # What is shown beside the three results ---------------------------------------------------------------

@@ -10,10 +10,12 @@ from analysis.formatting import fill_lines, format_duration, format_tick, format
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
+from analysis.measures.leaderships import find_leaderships
 from analysis.measures.state_history import nodes_of
 from analysis.render.faults import is_told_by
 from analysis.render.finding import violation_code
 from analysis.render.lanes import NOBODY, LaneSegment, find_shown_end_ns, parts, roles
+from analysis.render.lanes.data import leadership_numbers
 from sim.trace.records import FaultStarted, LinksCut, Record, Violated
 
 
@@ -21,7 +23,8 @@ from sim.trace.records import FaultStarted, LinksCut, Record, Violated
 class NodeSymbol:
     """A node state and its symbol in a lane. `plain` is the ASCII fallback.
 
-    The states follow `analysis.measures.state_history`, plus a separate one for a paused leader.
+    The states follow `analysis.measures.state_history`, plus separate ones for a paused leader and for a
+    leadership that is shorter than a column.
     """
 
     name: str
@@ -41,6 +44,7 @@ STATES = (
     NodeSymbol("partitioned", "╌", "~"),
     NodeSymbol("candidate", "?", "?"),
     NodeSymbol("leader", "█", "#"),
+    NodeSymbol("leader for only a moment", "░", "+"),
     NodeSymbol("service leader", "▒", "*"),
     NodeSymbol("follower", "─", "-"),
     NodeSymbol("not started", " ", " "),
@@ -85,9 +89,14 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
     """Return the cells of each contender and server, one per column."""
     empty = len(STATES) - 1, NOBODY
     by_node = {node: [empty] * scale.columns for node in nodes_of(records)}
+    lasting = _find_lasting_leaderships(records, scale)
     for part in parts(records, scale.end_ns):
         cells = by_node[part.node]
-        cell = (_rank(part), part.leadership)
+        rank = _rank(part)
+        # Nodes that take a lock in quick turns would otherwise all seem to lead at once.
+        if rank == _RANK["leader"] and part.leadership not in lasting:
+            rank = _RANK["leader for only a moment"]
+        cell = (rank, part.leadership)
         for column in range(scale.column(part.from_ns), scale.column(part.to_ns - 1) + 1):
             if cell[0] <= cells[column][0]:
                 cells[column] = cell
@@ -95,6 +104,14 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
         node: [Cell(STATES[rank], leadership) for rank, leadership in cells]
         for node, cells in by_node.items()
     }
+
+
+def _find_lasting_leaderships(records: Sequence[Record], scale: Scale) -> set[int]:
+    """Return the numbers of the leaderships that lasted for at least one column."""
+    leaderships = find_leaderships(records)
+    numbers = leadership_numbers(leaderships)
+    column_ns = scale.end_ns // scale.columns
+    return {numbers[led.node, led.term] for led in leaderships if led.to_ns - led.from_ns >= column_ns}
 
 
 def _rank(part: LaneSegment) -> int:

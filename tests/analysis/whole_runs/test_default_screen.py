@@ -5,6 +5,7 @@ from __future__ import annotations
 import pytest
 
 import leadersim
+from analysis.formatting import format_seconds
 from analysis.render import Table, terminal
 from tests.support.runs import make_scenario
 
@@ -115,3 +116,26 @@ def test_a_minor_problem_is_named_for_the_rows_that_fail_too() -> None:
 
     assert sweep.configurations["verdict"].tolist() == ["pass", "fail"]
     assert "The runs of every configuration had late jobs" in read_words(sweep)
+
+
+def test_nodes_that_take_a_lock_in_quick_turns_do_not_seem_to_lead_at_once() -> None:
+    result = leadersim.run(make_scenario("zookeeper", "20s", workload="distributed-lock"))
+    lanes = [line for line in str(result).splitlines() if line.startswith(("n1 ", "n2 ", "n3 "))]
+
+    assert result.metrics["split_brain_time"] == 0
+    assert all("░" in lane for lane in lanes)
+    assert all(column.count("█") <= 1 for column in zip(*lanes, strict=True))
+
+
+def test_the_downtime_that_no_event_lists_is_stated() -> None:
+    loss = {"at": "10s", "loss": "30%", "for": "20s"}
+    keys = {"network": {"latency": "20ms..60ms"}, "workload": {"name": "database-primary", "rate": "5/s"}}
+    result = leadersim.run(
+        make_scenario({"name": "raft", "nodes": 3, "timeout": "300ms"}, "40s", loss) | keys
+    )
+    downtime = result.metrics["downtime"]
+    assert downtime is not None
+
+    assert f"{format_seconds(downtime - result.outages['downtime'].sum())} of it in gaps" in read_words(
+        result
+    )

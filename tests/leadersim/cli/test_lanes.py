@@ -138,7 +138,8 @@ def test_run_that_ended_early_fills_the_chart() -> None:
 
 def test_unicode_and_plain_symbols_are_all_different() -> None:
     """Every state has its own symbols, so that states can be told apart without colour."""
-    drawn = [state.name for state in STATES if state.name != "leader, paused"]
+    only_in_text = ("leader, paused", "leader for only a moment")
+    drawn = [state.name for state in STATES if state.name not in only_in_text]
     assert drawn == [name.replace("crashed", "down") for name in NAMES]
     assert len({state.symbol for state in STATES}) == len(STATES)
     assert len({state.plain for state in STATES}) == len(STATES)
