@@ -48,6 +48,8 @@ from analysis.summary.summary import Summary
 from sim.trace.expectation import split_percentile
 
 _TITLE_WIDTH = 10
+_BRIEF_S = 0.01
+"""Split brain that is shorter than this does not change the availability."""
 _TWO_LEADERS, _BLOCKED, _SAME_LEADER = MARKS
 _AT_LEAST = ">"
 _FOOTNOTES = {
@@ -133,7 +135,7 @@ def list_footnotes(summaries: Sequence[Summary]) -> list[tuple[str, str]]:
     used = set()
     for summary in summaries:
         used.add(_mark_election_time(summary))
-        if summary.runs_with("split_brain_share"):
+        if _find_longest_split_s(summary) >= _BRIEF_S:
             used.add(_TWO_LEADERS)
         if any(summary.lower_bounds(metric) for metric in (*TIMES, "split_brain_time", "longest_outage")):
             used.add(_AT_LEAST)
@@ -248,9 +250,17 @@ def _format_percentile(metric: str, percentile: str, summary: Summary) -> str:
 def _choose_split_brain(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     runs = Column("split\nbrain", "number", shared_title=("split brain", "runs"))
     yield Quantity("split_brain_time", runs, partial(format_runs_with, "split_brain_time"))
-    if any(summary.runs_with("split_brain_time") for summary in summaries):
-        length = _column("median split brain", _Importance.SPLIT_BRAIN_LENGTH, ("split brain", "median"))
-        yield Quantity("split_brain_time.p50", length, _format_split_brain_cell)
+    longest_s = [_find_longest_split_s(each) for each in summaries if each.runs_with("split_brain_time")]
+    if not longest_s:
+        return
+    # On its own, the count makes an instant at the end of a pause look as bad as ten seconds.
+    importance = _Importance.FURTHER_PROBLEM if min(longest_s) < _BRIEF_S else _Importance.SPLIT_BRAIN_LENGTH
+    length = _column("median split brain", importance, ("split brain", "median"))
+    yield Quantity("split_brain_time.p50", length, _format_split_brain_cell)
+
+
+def _find_longest_split_s(summary: Summary) -> float:
+    return float(max(summary.values("split_brain_time").values(), default=0))
 
 
 def _format_split_brain_cell(summary: Summary) -> str:
@@ -285,7 +295,7 @@ def _format_availability(means: dict[Summary, float], summary: Summary) -> str:
     if summary not in means:
         return "-"
     text = format_time_share(means[summary], like=min(means.values()))
-    return text + _TWO_LEADERS if summary.runs_with("split_brain_share") else text
+    return text + _TWO_LEADERS if _find_longest_split_s(summary) >= _BRIEF_S else text
 
 
 # What is shown beside the three results ---------------------------------------------------------------

@@ -396,7 +396,7 @@ class Scenario(Model):
         spec = self.protocol.spec
         parameters = self.protocol.parameters
         timers = list_timer_notices(self.protocol, self._as_written()["protocol"])
-        combined = list_workload_notices(self.protocol, self.workload)
+        combined = list_workload_notices(self.protocol, self.workload, self.faults)
         links = list_network_notices(self.network, self.faults)
         return tuple(dict.fromkeys((*spec.notices(parameters), *timers, *combined, *links, *self._notices)))
 

@@ -72,7 +72,9 @@ def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -
             )
 
 
-def list_workload_notices(protocol: ProtocolBlock, workload: WorkloadBlock | None) -> Iterator[str]:
+def list_workload_notices(
+    protocol: ProtocolBlock, workload: WorkloadBlock | None, faults: tuple[Fault, ...]
+) -> Iterator[str]:
     """Yield the notices on the settings of the workload, which depend on the protocol."""
     if workload is None:
         return
@@ -81,7 +83,8 @@ def list_workload_notices(protocol: ProtocolBlock, workload: WorkloadBlock | Non
     if spec.workload is None:
         yield from workload.spec.notices(workload.parameters, spec)
         has_store = workload.spec.resources(workload.parameters, spec)
-        if has_store and keeps_log(spec) and not getattr(protocol.parameters, "check_quorum", True):
+        lacks_check_quorum = keeps_log(spec) and not getattr(protocol.parameters, "check_quorum", True)
+        if has_store and lacks_check_quorum and any(fault.category == "partition" for fault in faults):
             yield (
                 "with check_quorum off, a leader that is partitioned from its peers keeps writing to the "
                 "store"

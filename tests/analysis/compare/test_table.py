@@ -200,3 +200,27 @@ def test_a_comparison_without_runs_has_nothing_to_replay() -> None:
     comparison = Comparison([Summary("x", "A"), Summary("x", "B")])
 
     assert comparison.as_dict()["text"]["steps"] == []
+
+
+def test_a_narrow_terminal_keeps_the_length_of_a_split_brain_that_was_negligible() -> None:
+    brief = [*elected(5 * S, "n2", 2), *crash(5 * S + S // 500, "n1", 1)]
+    comparison = Comparison([configure("x", "A", brief, LATE), configure("x", "B", SPLIT, LATE)])
+    screen = render(comparison, 64)
+
+    assert screen.count("worst") == 1  # the worst election had to be left out
+    assert "2 ms" in screen
+    assert [cell.endswith("*") for cell in read_column(comparison, "mean availability")] == [False, True]
+
+
+def test_the_verdict_says_that_a_configuration_was_not_run() -> None:
+    refusal = Finding("setting-refused", {"protocol": "B", "vary": {}, "reason": "too fast"}, place="B")
+    comparison = Comparison([configure("x", "A", failover(S))], [refusal])
+
+    assert comparison.conclusion().text.endswith("1 configuration was not run.")
+
+
+def test_many_runs_count_those_in_which_the_same_node_won_again() -> None:
+    runs = [REELECTED, failover(3 * S), failover(3 * S)]
+    rows = main_table(summary_of(runs.__getitem__, len(runs))).rows
+
+    assert rows[1][:2] == ["  the same node won again", "1/3"]

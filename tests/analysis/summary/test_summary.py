@@ -258,8 +258,9 @@ def test_several_elections_have_a_row_for_the_longest_of_each_run_and_one_for_al
         happened += elected(at_ns + duration_ns, "n1", term + 1)
     summary = summary_of(lambda seed: happened, 3)
 
-    assert [row[:4] for row in main_table(summary, verbose=True).rows[:2]] == [
+    assert [row[:4] for row in main_table(summary, verbose=True).rows[:3]] == [
         ["longest election of each run", "3/3", "2.0 s", "2.0 s"],
+        ["  the same node won again", "3/3", "", ""],
         ["all 9 elections together", "", "1.0 s", "2.0 s"],
     ]
     assert figures_of(ten_seconds(*happened)._summary, verbose=True)["election time"] == [

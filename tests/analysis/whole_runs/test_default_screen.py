@@ -139,3 +139,21 @@ def test_the_downtime_that_no_event_lists_is_stated() -> None:
     assert f"{format_seconds(downtime - result.outages['downtime'].sum())} of it in gaps" in read_words(
         result
     )
+
+
+def test_a_problem_that_fails_nothing_is_not_given_as_a_reason() -> None:
+    jobs = {"name": "job-scheduler", "fenced": True, "catch_up": "1s"}
+    crash = {"at": "2s", "crash": "leader"}
+    scenario = make_scenario("lease", "30s", crash, workload=jobs, expect={"election_time": "< 1s"})
+    result = leadersim.run(scenario, overrides={"timeout": "10s"})
+
+    assert result.metrics["anomalies.jobs_missed"]
+    assert "FAILED The run did not meet the expectation for election_time." in read_words(result)
+
+
+def test_the_note_on_check_quorum_needs_a_partition() -> None:
+    pause = {"at": "1s", "pause": "leader", "for": "1s"}
+
+    assert "check_quorum" not in str(
+        leadersim.run(make_scenario("raft", "4s", pause, workload="external-store"))
+    )
