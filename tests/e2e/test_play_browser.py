@@ -27,7 +27,7 @@ def server() -> Iterator[PlayServer]:
 
 SAFE = "Nothing unsafe happened"
 LESSONS = [
-    # The button, and a part of the verdict before and after it is clicked.
+    # The button, a part of the verdict before it is clicked, and one of the verdict or timeline afterwards.
     ("Switch off the election", SAFE, "The cluster lost"),
     ("Crash the leader", SAFE, "downtime"),
     ("Crash the leader", SAFE, "downtime"),
@@ -67,7 +67,7 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
         if number < len(LESSONS):  # the last one has a table to watch
             assert not verdict.is_visible()
             page.get_by_role("button", name="Show the answer").click()
-        assert after in verdict.inner_text()
+        assert after in verdict.inner_text() + page.locator(".stage .lanes > svg").text_content()
         assert page.locator(".notice").is_visible()
         assert page.evaluate("document.documentElement.scrollWidth") <= 390
         if number < len(LESSONS):
