@@ -249,13 +249,13 @@ LEASES = {"protocol.lease_duration": ["30s", "15s"]}
 SAME_IN_PYTHON: dict[str, Callable[[], Any]] = {
     "run pause.yaml": lambda: leadersim.run("pause.yaml"),
     "run dead.yaml": lambda: leadersim.run("dead.yaml"),
-    "run pause.yaml --seeds 3": lambda: leadersim.sweep("pause.yaml", seeds=3, jobs=1)._summary,
-    "run dead.yaml --seeds 2": lambda: leadersim.sweep("dead.yaml", seeds=2, jobs=1)._summary,
-    "compare pause.yaml --protocol kubernetes,lock-server --seeds 3": lambda: (
-        leadersim.compare("pause.yaml", ["kubernetes", "lock-server"], seeds=3, jobs=1)._summary
+    "run pause.yaml --seeds 3": lambda: leadersim.sweep("pause.yaml", seeds=3, jobs=1),
+    "run dead.yaml --seeds 2": lambda: leadersim.sweep("dead.yaml", seeds=2, jobs=1),
+    "compare pause.yaml --protocol kubernetes,lock-server --seeds 3": lambda: leadersim.compare(
+        "pause.yaml", ["kubernetes", "lock-server"], seeds=3, jobs=1
     ),
-    "compare pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3": lambda: (
-        leadersim.compare("pause.yaml", vary=LEASES, seeds=3, jobs=1)._summary
+    "compare pause.yaml --vary protocol.lease_duration=30s,15s --seeds 3": lambda: leadersim.compare(
+        "pause.yaml", vary=LEASES, seeds=3, jobs=1
     ),
     "explain pause.yaml": lambda: leadersim.explain("pause.yaml", jobs=1),
 }

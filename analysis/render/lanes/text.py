@@ -301,9 +301,6 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
     yield from _legend(_explain_symbols(by_node, marks, unicode), width)
     if len(named := roles(records)) > 1:
         yield from _legend(named, width)
-    left_out_ns = facts.duration_ns - scale.end_ns
-    if left_out_ns > 0 and facts.ends_in_outage:
-        yield [(f"The run then waited {format_duration(left_out_ns)} for the outage to end, in vain.", "dim")]
     for key in fault_keys(faults, records):
         yield [(key, "")]
 

@@ -260,10 +260,9 @@ def test_a_watch_in_which_nothing_happened_is_not_drawn() -> None:
     assert result.metrics.facts.duration_ns > 30_000 * MS
 
     drawn = build_drawing(result.metrics)
-    axis, *_, legend = plain_picture(result.metrics.facts).splitlines()
+    axis, *_ = plain_picture(result.metrics.facts).splitlines()
     assert drawn["end"] == drawn["duration"] == 16_000_000
     assert "end" not in axis
-    assert "in vain" not in legend
     assert plots.lanes(result).get_xlim() == (0, 16)
 
 
