@@ -7,6 +7,7 @@ a pause of 1 ms can hide a real bug. A reader who is told how long the pause was
 from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
+from operator import attrgetter
 
 from analysis.checks import CheckResult, fails_because_of, fails_by_default
 from analysis.formatting import format_duration, format_value
@@ -29,12 +30,13 @@ _CAUSES = {
 
 def find_excused_violations(facts: Facts, checks: Sequence[CheckResult]) -> Iterator[Finding]:
     """Yield a finding for each excuse, unless the run fails anyway for the violations that it excuses."""
-    first_by_property: dict[str, Violated] = {}
+    excused = []
     for violation in facts.of(Violated):
         if not fails_by_default(violation) and not fails_because_of(checks, violation.property):
-            first_by_property.setdefault(violation.property, violation)
+            excused.append(violation)
 
-    by_reason = group_by(first_by_property.values(), lambda violation: _describe_excuses(violation, facts))
+    examples = [_choose_example(alike, facts) for alike in group_by(excused, attrgetter("property")).values()]
+    by_reason = group_by(examples, lambda violation: _describe_excuses(violation, facts))
     for because, alike in by_reason.items():
         fields = {
             "properties": [violation.property for violation in alike],
@@ -46,6 +48,20 @@ def find_excused_violations(facts: Facts, checks: Sequence[CheckResult]) -> Iter
         yield Finding(EXCUSED, fields)
 
 
+def _choose_example(violations: Sequence[Violated], facts: Facts) -> Violated:
+    """Return the violation that led to the longest split brain, or else the first.
+
+    The reader takes the excuse for that of the split brain. The first violation may be a harmless one:
+
+        1 s n1 paused    4 s n2 leads    13 s n1 resumes, and steps down    32 s n3 leads beside n2, for 4 s
+    """
+    if longest := max(facts.split_brain, key=attrgetter("duration_ns"), default=None):
+        for violation in reversed(violations):
+            if violation.at_ns <= longest.from_ns and set(violation.nodes) <= set(longest.nodes):
+                return violation
+    return violations[0]
+
+
 def name_violation(property: str) -> str:
     """Return what a sentence calls a violation of a property, such as "stepping down late"."""
     return _NOUNS.get(property, f"a violation of {property}")
@@ -55,7 +71,7 @@ def _describe_violation(violation: Violated) -> str:
     if violation.property == "exclusive_leadership":
         old, new = violation.nodes
         return f"{old} had not stepped down when {new} took over"
-    return f"there was {name_violation(violation.property)}"
+    return f"{name_violation(violation.property)} occurred"
 
 
 def _describe_excuses(violation: Violated, facts: Facts) -> str:
@@ -93,18 +109,20 @@ def _describe_pause(broken: BrokenAssumption, violation: Violated, facts: Facts)
 
     If the first node of the violation, such as the old leader, was paused for too long, that pause is chosen.
     """
-    candidates = [(False, broken.measured, broken.where, "")]
+    candidates = [(False, broken.measured, broken.where, format_duration(broken.measured))]
     for pause in facts.timeline.interruptions:
         if type(pause.start) is not Paused or pause.from_ns > violation.at_ns:
             continue
-        to_ns = pause.to_ns
-        qualifier = ""
-        if to_ns is None:
-            to_ns = facts.duration_ns
-            qualifier = "at least "
+        to_ns = facts.duration_ns if pause.to_ns is None else pause.to_ns
+        length = format_duration(to_ns - pause.from_ns)
+        if pause.to_ns is None:
+            length = f"at least {length}"
+        elif to_ns < violation.at_ns and violation.property == "exclusive_leadership":
+            # Such a pause may not be the cause. A stale write, by contrast, always follows its pause.
+            length += " earlier in the run"
         was_too_long = min(to_ns, violation.at_ns) - pause.from_ns > broken.assumed
         is_involved = pause.node in violation.nodes[:1]
         if was_too_long and (is_involved or pause.node == broken.where):
-            candidates.append((is_involved, to_ns - pause.from_ns, pause.node, qualifier))
-    _, length_ns, node, qualifier = max(candidates)
-    return f"{node} was paused for {qualifier}{format_duration(length_ns)}"
+            candidates.append((is_involved, to_ns - pause.from_ns, pause.node, length))
+    _, _, node, length = max(candidates)
+    return f"{node} was paused for {length}"

@@ -45,7 +45,7 @@ def test_a_pass_names_the_excuse_and_what_makes_the_violation_count() -> None:
 
     assert result.status == "pass"
     assert not note.is_serious
-    assert "was paused for 1 ms, and example-lease assumes no pauses" in read_verdict(result)
+    assert "paused for 1 ms earlier in the run, and example-lease assumes no pauses" in read_verdict(result)
     assert "exclusive_leadership" not in str(result)
     assert "must_tolerate" in note.text
     assert leadersim.run(build(PARTITION, HARMLESS_PAUSE, must_tolerate={"pause": "1ms"})).status == "fail"
@@ -70,6 +70,24 @@ def test_the_verdict_gives_the_whole_pause_of_the_old_leader_and_uses_the_names_
     assert f"{old} had not stepped down when {new} took over." in read_verdict(result)
     assert f"because {old} was paused for 9.0 s," in read_verdict(result)
     assert "Nothing unsafe" not in read_verdict(result)
+
+
+def test_the_verdict_gives_the_excuse_of_the_split_brain_and_not_of_an_earlier_harmless_overlap() -> None:
+    """The first leader steps down as it resumes. Its successor overlaps because of the bug alone."""
+    pause = {"at": "1s", "pause": "leader", "for": "12s"}
+    partition = {"at": "20s", "partition": ["leader", "others"], "for": "8s"}
+    result = leadersim.run(build(pause, partition) | {"duration": "30s"})
+    paused, successor = result.violations[0].nodes
+
+    assert f"{successor} had not stepped down" in read_verdict(result)
+    assert f"because {paused} was paused for 12.0 s earlier in the run," in read_verdict(result)
+
+
+def test_the_excuse_of_a_slow_clock_has_the_drift_and_its_limit() -> None:
+    slow_clock = {"at": "1s", "drift": "-50%", "node": "leader"}
+    verdict = read_verdict(leadersim.run(build(slow_clock, PARTITION)))
+
+    assert "clock drifted by 50%, and example-lease assumes at most" in verdict
 
 
 def test_a_pause_that_outlasts_the_run_is_a_lower_bound() -> None:
