@@ -102,14 +102,15 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
         answer = replace(answer, steps=_with_replay(analysis.steps, run.replay))
         return incident_page(picture, answer, details, analysis)
 
-    blocks = [
-        Section("Results", answer.figures),
-        Section("Details", [*_list_minor_notes(answer), *details], folded=True),
-    ]
-    if events := events_table(metrics.facts, MAX_EVENTS):
-        blocks = [Section("What happened", events), *blocks]
-    steps = _with_replay(run._answer().steps, run.replay)
-    return replace(answer, picture=Lanes(metrics, run.close_up), figures=(), blocks=blocks, steps=steps)
+    events = events_table(metrics.facts, MAX_EVENTS)
+    return replace(
+        answer,
+        picture=Lanes(metrics, run.close_up),
+        story=[Section("What happened", events)] if events else [],
+        figures=[Section("Results", answer.figures)],
+        blocks=[Section("Details", [*_list_minor_notes(answer), *details], folded=True)],
+        steps=_with_replay(run._answer().steps, run.replay),
+    )
 
 
 def _of_many_runs(sweep: Sweep) -> Answer:

@@ -73,14 +73,13 @@ def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> N
     )
 
 
-def test_markdown_of_a_run_has_the_order_of_its_page(folder: Path, tmp_path: Path) -> None:
-    """The lanes as text, the verdict, the results, and the folded details."""
+def test_markdown_of_a_run_has_the_order_of_the_screen(folder: Path, tmp_path: Path) -> None:
+    """The lanes as text, the results, the verdict, and the folded details."""
     out = tmp_path / "report.md"
 
     assert status(["report", str(folder), "-o", str(out)]) == 0
     text = out.read_text("utf-8")
-    assert text.index("```") < text.index("**PASSED**") < text.index("### ")
-    assert "election time" in text.partition("<details>")[0]
+    assert text.index("```") < text.index("election time") < text.index("**PASSED**") < text.index("<details>")
     assert text.count("<details>") == text.count("</details>") > 1
 
 
