@@ -78,6 +78,7 @@ def choose_panels(summaries: Sequence[Summary], metric: str | None) -> list[Pane
     shown = list(panels.values())
     if not any(summary.runs_with("split_brain_time") for summary in summaries):
         shown.remove(panels["split_brain_time"])
+    panels["downtime"] = Panel("Downtime", "mean (s)", partial(per_run, metric="downtime"), _start_at_zero)
     for name, panel in problems.items():
         counts = {summary.runs_with(name) for summary in summaries} - {None}
         if counts:

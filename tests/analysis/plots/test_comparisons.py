@@ -92,6 +92,12 @@ def test_the_probability_of_split_brain_has_exact_binomial_intervals() -> None:
     np.testing.assert_allclose([segment[:, 1] for segment in whiskers.get_segments()], expected, atol=1e-9)
 
 
+def test_the_mean_downtime_can_be_drawn_alone() -> None:
+    ax = draw(at("A", 10, failover(S), failover(2 * S)), at("A", 20, failover(4 * S)), metric="downtime")
+
+    assert read_lines(ax, "A") == [pytest.approx([1.5, 4])]
+
+
 def test_lines_differ_in_marker_and_dashes() -> None:
     ax = draw(*[at(label, ms, failover(S)) for label in "ABC" for ms in (10, 20)])
     lines = [line for line in ax.get_lines() if line.get_label() in ("A", "B", "C")]
