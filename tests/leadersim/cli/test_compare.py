@@ -138,6 +138,15 @@ def test_a_comparison_says_that_the_timeout_has_changed_the_tick(
     assert ("(default" in screen) == is_named
 
 
+def test_a_comparison_says_that_the_timeout_has_changed_the_lock_delay() -> None:
+    """Consul's default is 15 s, and a failover waits for it."""
+    scenario = {"duration": "1s", "protocol": {"name": "lease", "timeout": "10s"}}
+    screen = " ".join(str(compare(scenario, ["lease", "consul-lock"], seeds=1, jobs=1)).split())
+
+    assert "lock_delay 10s" in screen
+    assert "(default 15s)" in screen
+
+
 def test_rejected_writes_are_counted_apart_from_split_brain() -> None:
     """On resuming, only the ZooKeeper leader believes that it leads, but both finish their write."""
     workload = {"name": "external-store", "rate": "1/s", "work": "990ms", "fenced": True}
