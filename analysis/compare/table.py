@@ -286,7 +286,8 @@ def _choose_availability(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     column = Column(fill(name, 12), "number", short_title=fill(name.replace("availability", "avail."), 7))
     yield Quantity("availability", column, partial(_format_availability, means))
     if any(summary.downtime_after_end.runs for summary in summaries):
-        after_end = Column("worst\ndowntime\nafter end", "number")
+        # It says "further", because a narrow terminal may leave out the other downtimes.
+        after_end = Column("worst\nfurther\ndowntime\nafter end", "number")
         yield Quantity("downtime_after_end", after_end, format_downtime_after_end)
 
 

@@ -63,7 +63,7 @@ def remarks_on(outage: Outage) -> Iterator[str]:
         yield part_of(outage.downtime_ns, part_ns, reason)
     length = format_duration(outage.duration_ns)
     if not outage.recovered:
-        yield f"the outage was still going on when the simulation stopped {length} later"
+        yield f"the outage had lasted {length} when the simulation stopped"
     elif outage.is_partial:
         yield f"some clients were not served for {length}"
     elif not outage.is_total:

@@ -44,7 +44,7 @@ from sim.trace.records import (
     Violated,
     WaitBegan,
 )
-from sim.trace.wording import join_words
+from sim.trace.wording import join_words, were
 
 _NEGLIGIBLE = 0.2
 """Times that differ by less than this fraction are not both shown."""
@@ -316,7 +316,7 @@ def _voters(facts: Facts) -> Iterator[Event]:
     for before, after in pairwise(settled):
         effect = f"{format_count(len(after.voters), 'voter')} now"
         if lost := [node for node in before.voters if node not in after.voters]:
-            yield Event(after.at_ns, f"{join_words(lost)} left the set of voters", (effect,), SECOND)
+            yield Event(after.at_ns, were(lost, "removed from the set of voters"), (effect,), SECOND)
         if gained := [node for node in after.voters if node not in before.voters]:
             yield Event(after.at_ns, f"{join_words(gained)} joined the set of voters", (effect,), 1)
 

@@ -7,6 +7,7 @@ import pytest
 import leadersim
 from analysis.formatting import format_seconds
 from analysis.render import Table, terminal
+from leadersim._cli.output.screens import overview
 from tests.support.runs import make_scenario
 
 DRIFT = "comparison/partitioned-with-drift"
@@ -157,3 +158,42 @@ def test_the_note_on_check_quorum_needs_a_partition() -> None:
     assert "check_quorum" not in str(
         leadersim.run(make_scenario("raft", "4s", pause, workload="external-store"))
     )
+
+
+def test_an_overview_of_scenarios_names_late_jobs() -> None:
+    jobs = {"name": "job-scheduler", "fenced": True}
+    lease = {"name": "lease", "timeout": "15s"}
+    late = make_scenario(lease, "30s", {"at": "2s", "crash": "leader"}, name="late", workload=jobs)
+    calm = make_scenario(lease, "30s", name="calm", workload=jobs)
+    summaries = [leadersim.run(scenario)._summary for scenario in (late, calm)]
+    screen = " ".join(terminal.render(overview(summaries, 2, ())).split())
+
+    assert "The run of late had late jobs" in screen
+
+
+def test_a_comparison_claims_met_expectations_only_for_the_rows_that_have_any() -> None:
+    checked = make_scenario("raft", "2s", name="checked", expect={"downtime": "< 1s"})
+    unchecked = make_scenario("raft", "2s", name="unchecked")
+    words = read_words(leadersim.sweep([checked, unchecked], seeds=1, jobs=1))
+
+    assert "The runs for checked met every expectation." in words
+
+
+def test_asynchronous_replication_shows_its_lost_writes_even_if_there_are_none() -> None:
+    """With one write a second and a fast network, the replicas have every write when the primary stops."""
+    keys = {"network": {"latency": "1ms"}, "workload": {"name": "database-primary", "rate": "1/s"}}
+    sentinel = {"name": "redis-sentinel", "timeout": "2s"}
+    scenario = make_scenario(sentinel, "15s", {"at": "5s", "power_off": "leader"}) | keys
+
+    assert "writes none lost" in read_words(leadersim.run(scenario))
+    assert "lost writes 0/2" in read_words(leadersim.sweep(scenario, seeds=2, jobs=1))
+    assert "none lost" not in read_words(leadersim.run(scenario | {"protocol": "raft"}))
+
+
+def test_an_unfinished_outage_is_not_said_to_begin_with_its_fault() -> None:
+    """The lease holder serves for a while after its server has gone."""
+    scenario = make_scenario({"name": "lease", "timeout": "9s"}, "30s", {"at": "5s", "power_off": "s1"})
+    result = leadersim.run(scenario)
+    length = format_seconds(result.outages["length"].iloc[0])
+
+    assert f"the outage had lasted {length} when the simulation stopped" in read_words(result)
