@@ -79,7 +79,8 @@ def test_markdown_of_a_run_has_the_order_of_the_screen(folder: Path, tmp_path: P
 
     assert status(["report", str(folder), "-o", str(out)]) == 0
     text = out.read_text("utf-8")
-    assert text.index("```") < text.index("election time") < text.index("**PASSED**") < text.index("<details>")
+    parts = ["```", "election time", "**PASSED**", "<details>"]
+    assert sorted(parts, key=text.index) == parts
     assert text.count("<details>") == text.count("</details>") > 1
 
 
