@@ -338,12 +338,13 @@ def test_downtime_that_two_changes_share_is_told_once() -> None:
     assert not any("downtime" in effect or "outage" in effect for effect in second.effects)
 
 
-def test_the_percentiles_of_a_rare_problem_are_those_of_all_runs() -> None:
+def test_the_percentiles_of_a_rare_problem_are_those_of_the_runs_that_had_it() -> None:
     """Only the first of three runs has split brain."""
     summary = summary_of(lambda seed: [] if seed else SPLIT, 3, needs_quorum_to_serve=False)
     (row,) = [row for row in main_table(summary).rows if row[0].startswith("split brain")]
+    length = format_seconds(summary.values("split_brain_time")[0])
 
-    assert row[1:4] == ["1/3", "0 s", format_seconds(summary.values("split_brain_time")[0])]
+    assert row[1:4] == ["1/3", length, length]
 
 
 def test_the_verdict_counts_all_failed_runs_if_its_first_problem_is_in_fewer() -> None:
