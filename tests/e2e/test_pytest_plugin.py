@@ -76,6 +76,19 @@ def test_the_summary_has_one_note_for_each_scenario_that_passes_with_an_excuse(f
     assert all("must_tolerate" in note for note in notes)
 
 
+def test_the_summary_warns_once_of_missed_jobs_that_the_scenario_allows(folder: Path) -> None:
+    """The failover takes at least 6 s, and a job is given up after 1 s."""
+    (folder / "jobs.yaml").write_text(
+        "duration: 30s\nprotocol: {name: lease, timeout: 10s}\nfaults: [{at: 2s..6s, crash: leader}]\n"
+        "workload: {name: job-scheduler, fenced: true, catch_up: 1s}\n"
+    )
+
+    done = pytest_process(folder, "jobs.yaml", "--seeds", "0..2")
+
+    assert done.returncode == 0
+    assert done.stdout.count("jobs with lease had missed jobs") == 1
+
+
 def test_the_summary_warns_once_of_seeds_that_share_a_timing(folder: Path) -> None:
     (folder / "toy.yaml").write_text(GOOD.replace("name: raft", "name: lease, timeout: 600ms"))
     (folder / "test_it.py").write_text(
