@@ -13,6 +13,5 @@ lanes:
 - n2      ───────────────────────────────────────────────────────────────────────
 - n3      ───────────────────────────────────────────────────────────────────────
 - × down   █ leader   ─ follower
-- The run then waited 10.0 s for a leader, in vain.
 - 'a  at 5s: partition n1 | n2'
 - 'b  at 5.5s: crash n1'

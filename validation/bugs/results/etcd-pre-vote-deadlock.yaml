@@ -14,7 +14,6 @@ lanes:
 - n2      ───██████×××───────────────────────────────────────────────────────────
 - n3      ××××××××××××××××××××××××××××××××××─────────────────────────────────────
 - × down   █ leader   ─ follower
-- The run then waited 10.0 s for a leader, in vain.
 - 'a  at 0s for 14s: crash n3'
 - 'b  at 4s for 1s: crash n2'
 - 'c  at 13s: crash n1'

@@ -16,6 +16,5 @@ lanes:
 - n4      ───────────╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
 - n5      ───────────╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌╌
 - × down   ▓ leader, partitioned   ╌ partitioned   █ leader   ─ follower
-- The run then waited 10.0 s for a leader, in vain.
 - 'a  at 5s for 5s: crash n1'
 - 'b  at 5s: partition n2 | n3 | n4 | n5'
