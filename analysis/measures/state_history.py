@@ -10,11 +10,18 @@ from operator import attrgetter
 from sim.trace.cluster_state import ClusterState
 from sim.trace.records import (
     BecameLeader,
+    BecameServerLeader,
     Campaigned,
     Crashed,
     LeaderKnown,
+    LostLeadership,
+    LostServerLeadership,
+    NodeAssessed,
+    Paused,
     Record,
+    Resumed,
     RunEnded,
+    Started,
     get_start,
 )
 
@@ -90,6 +97,13 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     ]
 
 
+_StateChange = (
+    Started | Crashed | Paused | Resumed | NodeAssessed | Campaigned | LeaderKnown
+    | BecameLeader | LostLeadership | BecameServerLeader | LostServerLeadership
+)  # fmt: skip
+"""The kinds of event that can change the state of the node that they name."""
+
+
 class _Nodes:
     """The state and term of each node after the events applied so far."""
 
@@ -102,29 +116,35 @@ class _Nodes:
 
     def after(self, simultaneous: Iterator[Record]) -> Iterator[tuple[str, tuple[str, int | None]]]:
         """Apply the events of one instant, and yield each node that changed with its new state and term."""
-        if not any([self._apply(record) for record in simultaneous]):
-            return
+        # Looking at every node at every instant would take quadratic time in a large cluster.
+        affected: list[str] = []
+        for record in simultaneous:
+            affected += self._apply(record)
         cluster = self._cluster
-        for node, before in self.now.items():
+        for node in affected:
+            if node not in self.now:  # a client or a resource
+                continue
             now = self._state(node), cluster.leader_terms.get(node, cluster.service_leaders.get(node))
-            if now != before:
+            if now != self.now[node]:
                 self.now[node] = now
                 yield node, now
 
-    def _apply(self, record: Record) -> bool:
-        """Apply one event, and return whether it can change a state."""
-        changed = self._cluster.apply(record)
+    def _apply(self, record: Record) -> list[str]:
+        """Apply one event, and return the nodes whose state it can change."""
+        self._cluster.apply(record)
+        if not isinstance(record, _StateChange):
+            return []
+        affected = [record.node]
         if isinstance(record, Campaigned):
             self._candidates.add(record.node)
         elif isinstance(record, BecameLeader) and not self._reports_leaders:
+            affected += self._candidates
             self._candidates.clear()
         elif isinstance(record, BecameLeader | LeaderKnown | Crashed):
             self._candidates.discard(record.node)
             if isinstance(record, Crashed):
                 self._crashed.add(record.node)
-        else:
-            return changed
-        return True
+        return affected
 
     def _state(self, node: str) -> str:
         cluster = self._cluster
