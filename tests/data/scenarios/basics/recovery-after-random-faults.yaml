@@ -8,14 +8,15 @@ network: {latency: {lognormal: {median: 2ms, p99: 20ms}}, loss: 1%, duplicate: 1
 clocks: {drift: {uniform: [-500ppm, 500ppm]}}
 disk: {write: 100us, fsync: {lognormal: {median: 1ms, p99: 8ms}}, torn_writes: 20%}
 workload: {name: database-primary, rate: 50/s}
+# A run is inconclusive unless every fault strikes a running node, so each occurs at least five times on average.
 faults:
   - {rate: 30/min, from: 2s, crash: a server, restart_after: 700ms}
   - {rate: 20/min, from: 2s, crash: leader, restart_after: 300ms}
   - {rate: 20/min, from: 2s, pause: a server, for: 500ms}
-  - {rate: 15/min, from: 2s, partition: [[minority], [others]], for: 1s}
-  - {rate: 15/min, from: 2s, isolate: leader, direction: in, for: 1s}
-  - {rate: 10/min, from: 2s, cut: {from: a server, to: all}, for: 1s, mode: hold}
-  - {rate: 10/min, from: 2s, disk: {of: a server, stall: true}, for: 400ms}
+  - {rate: 20/min, from: 2s, partition: [[minority], [others]], for: 1s}
+  - {rate: 20/min, from: 2s, isolate: leader, direction: in, for: 1s}
+  - {rate: 20/min, from: 2s, cut: {from: a server, to: all}, for: 1s, mode: hold}
+  - {rate: 20/min, from: 2s, disk: {of: a server, stall: true}, for: 400ms}
 preconditions: [leader_changes >= 2]
 expect:
   same_term: 0
