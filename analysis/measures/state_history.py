@@ -101,7 +101,10 @@ _StateChange = (
     Started | Crashed | Paused | Resumed | NodeAssessed | Campaigned | LeaderKnown
     | BecameLeader | LostLeadership | BecameServerLeader | LostServerLeadership
 )  # fmt: skip
-"""The kinds of event that can change the state of the node that they name."""
+"""The kinds of event that can change the state of the node that they name.
+
+Events about links are not among them, because `NodeAssessed` tells whether a node is partitioned.
+"""
 
 
 class _Nodes:
