@@ -212,11 +212,12 @@ def test_a_narrow_terminal_keeps_the_length_of_a_split_brain_that_was_negligible
     assert [cell.endswith("*") for cell in read_column(comparison, "mean availability")] == [False, True]
 
 
-def test_the_verdict_says_that_a_configuration_was_not_run() -> None:
+def test_a_configuration_that_was_not_run_keeps_a_comparison_from_passing() -> None:
     refusal = Finding("setting-refused", {"protocol": "B", "vary": {}, "reason": "too fast"}, place="B")
     comparison = Comparison([configure("x", "A", failover(S))], [refusal])
 
-    assert comparison.conclusion().text.endswith("1 configuration was not run.")
+    assert comparison.status == "inconclusive"
+    assert comparison.conclusion().finding == refusal
 
 
 def test_many_runs_count_those_in_which_the_same_node_won_again() -> None:
