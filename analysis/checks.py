@@ -65,6 +65,10 @@ OUTCOMES: tuple[Outcome, ...] = ("failed", "unknown", "ok")
 Kind = Literal["harm", "evidence", "precondition", "expect"]
 CheckSubject = tuple[str, str, Kind]
 Status = Literal["pass", "unsafe_as_expected", "fail", "inconclusive"]
+VERDICTS = ("crashed", "fail", "inconclusive", "unsafe_as_expected", "pass")
+"""From the worst to the best. "crashed" means a bug in leadersim."""
+ACCEPTED = ("pass", "unsafe_as_expected")
+"""The verdicts with which a command exits with 0, and a test passes."""
 
 HARM_NOT_SIMULATED = "harm-not-simulated"
 _VIOLATIONS = "violations"
@@ -78,6 +82,7 @@ _METRIC_OF_PROPERTY = {
     "linearizability": "stale_reads",
 }
 """The properties whose violation a metric also counts, whether or not an assumption was broken."""
+_REMARKS_ON_A_SWEEP = ("unequal-timeouts", "unequal-nodes", "sweep-resumed", "saved-files")
 _NOT_OF_SAFETY = LIVENESS | {"exception", "uncaught_exception"}
 _PROLONGED_BY_HANDOVERS = ("election_time", "handover_time", "downtime", "longest_outage", "availability")
 
@@ -130,6 +135,31 @@ def verdict_of(checks: Sequence[CheckResult]) -> Status:
     if any(check.is_unsafe for check in checks):
         return "unsafe_as_expected"
     return "pass"
+
+
+def rank_of(status: str) -> int:
+    """Return the position of a verdict among all, so that the worst verdict is the minimum."""
+    return VERDICTS.index(status)
+
+
+def decide(parts: Iterable[str | bool | None]) -> str:
+    """Return the verdict on a whole, which passes only if it has parts, and all were measured and hold.
+
+    Args:
+        parts: For everything that was asked, its verdict, or whether it holds. None means that this is
+            unknown, because the data is missing or was skipped.
+
+    >>> decide([True, "pass"]), decide([True, None]), decide([None, False]), decide([])
+    ('pass', 'inconclusive', 'fail', 'inconclusive')
+    """
+    of_outcome = {True: "pass", False: "fail", None: "inconclusive"}
+    verdicts = (part if isinstance(part, str) else of_outcome[part] for part in parts)
+    return min(verdicts, key=rank_of, default="inconclusive")
+
+
+def check_notice(code: str, fields: Mapping[str, object]) -> list[CheckResult]:
+    """Return the check behind a notice on a whole sweep. Unless it is a known remark, runs are missing."""
+    return [] if code in _REMARKS_ON_A_SWEEP else [report_unknown("runs", code, **fields)]
 
 
 def check_run(

@@ -2,14 +2,14 @@
 
 A result object, such as a `Summary`, builds an `Answer` from blocks, findings and a conclusion. Findings are
 worded in `catalogue.yaml`. `terminal`, `markdown` and `html` render it, and `Answer.as_dict` gives its JSON.
-Nothing reads the text back: decisions use `Finding.code`, `Finding.severity` and `Finding.fields`.
+Nothing reads the text back: only the checks in `analysis.checks` decide a verdict.
 """
 
 from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
 from analysis.render.catalogue import Severity
 from analysis.render.displayable import Displayable
 from analysis.render.finding import Finding, by_severity
-from analysis.render.model import LABELS, Answer, Conclusion, NextStep, rank_of
+from analysis.render.model import LABELS, Answer, Conclusion, NextStep
 
 __all__ = [
     "LABELS",
@@ -28,5 +28,4 @@ __all__ = [
     "Severity",
     "Table",
     "by_severity",
-    "rank_of",
 ]

@@ -17,12 +17,7 @@ LABELS = {
     "unsafe_as_expected": "UNSAFE, as expected",
     "pass": "PASSED",
 }
-"""The words for each verdict, from the worst to the best. "crashed" means a bug in leadersim."""
-
-
-def rank_of(status: str) -> int:
-    """Return the position of a verdict among all, so that the worst verdict is the minimum."""
-    return list(LABELS).index(status)
+"""The words for each verdict."""
 
 
 @dataclass(frozen=True, slots=True)

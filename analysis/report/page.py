@@ -11,6 +11,7 @@ from typing import TYPE_CHECKING
 import yaml
 
 from analysis import plots
+from analysis.checks import rank_of
 from analysis.compare.cases import Cases
 from analysis.render import (
     Answer,
@@ -25,7 +26,6 @@ from analysis.render import (
     Severity,
     Table,
     html,
-    rank_of,
 )
 from analysis.render.lanes.element import close_up_of
 from analysis.report.incident import IncidentAnalysis, incident_page

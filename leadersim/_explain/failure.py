@@ -169,6 +169,9 @@ def _is_unguaranteed(property: str, scenario: Scenario | None) -> bool:
     return property in scenario.protocol.spec.find_unguaranteed(scenario.protocol.parameters)
 
 
+_HARMLESS = ("lock-left-free", "early-job", "late-job", "refused-below-the-limit")
+
+
 def finding_to_explain(result: Result) -> Finding | None:
     """Return the finding that decides the verdict, or else another serious one, or the longest outage.
 
@@ -179,7 +182,7 @@ def finding_to_explain(result: Result) -> Finding | None:
     for finding in filter(None, (summary.main_finding, *summary.findings)):
         if finding.code == "fenced-split-brain" and facts.is_split_only_on_waking:
             continue  # it did no harm, unlike the outage before it
-        if finding.is_serious and (finding.metric or finding.code in ("expectation-failed", "no-leader")):
+        if (finding.metric or finding.code == "expectation-failed") and finding.code not in _HARMLESS:
             return finding
     if not result.metrics["outages"]:
         return None

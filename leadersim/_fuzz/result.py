@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.checks import decide
 from analysis.formatting import format_count
 from analysis.render import (
     LABELS,
@@ -25,7 +26,7 @@ from analysis.render import (
     Section,
     Table,
 )
-from analysis.verdict import HasVerdict, decide
+from analysis.verdict import HasVerdict
 from leadersim._fuzz.search import CASES_MIN, WORK, Counterexample, FuzzStats, FuzzTarget
 from leadersim._fuzz.service_results import Coverage, Failure
 from leadersim._run.current_test import current_test

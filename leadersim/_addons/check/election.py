@@ -108,11 +108,29 @@ class FileFinding(Finding):
             self, "place", self.location.with_name(self.election if self.shows_election else "")
         )
 
+    @property
+    def verdict(self) -> str:
+        """The outcome of the rule that it reports: "fail", "inconclusive" or "pass"."""
+        return VERDICT_OF_RULE.get(self.code, "pass")
+
     def as_dict(self) -> dict[str, Any]:
         """Add the file, the line and the election."""
         where = {"file": self.location.file, "line": self.location.line, "election": self.election}
         return super().as_dict() | where
 
+
+_FAILING = (
+    "unreadable-file", "would-not-start", "duplicate-identity", "value-unresolved", "election-off",
+    "too-few-voters", "no-spare-voter", "no-candidate", "two-voters", "quorum-unreachable", "quorum-of-all",
+    "unsafe-timers", "no-stable-leader", "requirement-unmet", "requirement-not-guaranteed",
+    "requirement-needs-failover",
+)  # fmt: skip
+_UNDECIDED = (
+    "identity-unclear", "shared-identity", "not-supported", "option-overridden", "requirement-undecided",
+    "requirement-beyond-model", "requirement-not-checked", "not-simulated",
+)  # fmt: skip
+VERDICT_OF_RULE = dict.fromkeys(_FAILING, "fail") | dict.fromkeys(_UNDECIDED, "inconclusive")
+"""The rules that decide the verdict of `check`. A test keeps the severities of their findings in step."""
 
 ACCEPT = "accept="
 """The start of a setting that is about the model, as `accept:` in a scenario, and not about an election."""

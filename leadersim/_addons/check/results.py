@@ -10,6 +10,7 @@ from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.checks import decide
 from analysis.formatting import format_count
 from analysis.render import (
     LABELS,
@@ -23,7 +24,7 @@ from analysis.render import (
     markdown,
     terminal,
 )
-from analysis.verdict import HasVerdict, decide
+from analysis.verdict import HasVerdict
 from leadersim._addons.check import formats, replays, screen
 from leadersim._addons.check.assessment import Assessment, Detail, assess, lint
 from leadersim._addons.check.election import FileFinding, Options, ParsedFiles

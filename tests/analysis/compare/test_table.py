@@ -190,7 +190,9 @@ def test_scenarios_with_their_own_protocols_leave_no_gaps() -> None:
 
 def test_the_last_line_names_a_warning_and_the_heading_an_unequal_number_of_runs() -> None:
     warning = Finding("clients-cut-off", {"share": 0.5})
-    comparison = Comparison([configure("x", "A", [], []).with_notices([warning]), configure("x", "B", [])])
+    warned = configure("x", "A", [], [])
+    warned.notices = (warning,)
+    comparison = Comparison([warned, configure("x", "B", [])])
 
     assert f"warning about {warning.title}" in comparison.conclusion().text
     assert "1 to 2 runs" in str(comparison)
