@@ -663,6 +663,15 @@ class Metrics(Mapping[str, Value]):
             self._observed[name] = value if value is None or isinstance(value, Observed) else Observed(value)
         return self._observed[name]
 
+    def _restore(self, row: Mapping[str, Value]) -> None:
+        """Take the values from a saved row of `runs`. A metric that it lacks was not measured."""
+        for name in METRICS:
+            value, bound = row.get(name), row.get(f"{name}_at_least")
+            if bound is not None:
+                self._observed[name] = Observed(bound, censored=True)
+            else:
+                self._observed[name] = None if value is None else Observed(value)
+
     def __repr__(self) -> str:
         """Return the main metrics that the run measured, one per line."""
         lines = []

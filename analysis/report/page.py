@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import replace
 from io import BytesIO
-from itertools import compress
+from itertools import compress, islice
 from typing import TYPE_CHECKING
 
 import yaml
@@ -31,7 +31,6 @@ from analysis.render.lanes.element import close_up_of
 from analysis.report.incident import IncidentAnalysis, incident_page
 from analysis.result import Result
 from analysis.summary.details import of_one_run
-from analysis.summary.events import events_table
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
@@ -44,6 +43,11 @@ if TYPE_CHECKING:
 MAX_CONFIGURATIONS = 36
 """So many configurations, those with the worst verdicts, show a run. The others say how to replay one."""
 MAX_EVENTS = 30
+_SAVED_COLUMNS = {
+    "leader_changes": ("onset", "cause", "old_leader", "new_leader", "election_time"),
+    "split_brain": ("start", "length", "leaders", "stale_writes"),
+    "outages": ("start", "length", "cause"),
+}
 PHONE_COLUMNS = 8
 """How many columns of a comparison fit on a phone, counting those that name the case and the protocol."""
 
@@ -85,7 +89,7 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
     With the `analysis` of `explain`, the page is a post-mortem.
     """
     summary = sweep._summaries[0]  # `sweep._summary` may be a copy, for which the sweep has no scenario
-    if len(sweep._summaries) > 1 or summary.runs != 1:
+    if len(sweep._summaries) > 1 or summary.runs != 1 or _is_only_rows(sweep, summary):
         return None
     try:
         run = sweep.result()
@@ -102,7 +106,7 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
         answer = replace(answer, steps=_with_replay(analysis.steps, run.replay))
         return incident_page(picture, answer, details, analysis)
 
-    events = events_table(metrics.facts, MAX_EVENTS)
+    events = run._tell_events(MAX_EVENTS)
     return replace(
         answer,
         picture=Lanes(metrics, run.close_up),
@@ -194,10 +198,14 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
     """Return the timeline and the events of one of many runs. Only the open run gets plots of its own."""
     replay = [Code(command)] if (command := summary.replay(seed)) else []
     settings = _settings(sweep, summary)
+    if _is_only_rows(sweep, summary):
+        text = f"leadersim {summary.saved_by} saved these tables of the run, but no timeline."
+        return [Paragraph(text), *_tabulate_saved_run(summary, seed), *replay, *settings]
     try:
         run = sweep._repeat(summary, seed)
     except UserError as error:
-        return [Paragraph(f"This run cannot be shown: {error}"), *replay, *settings]
+        saved = _tabulate_saved_run(summary, seed)
+        return [Paragraph(f"This run cannot be shown: {error}"), *saved, *replay, *settings]
 
     answer = run._summary.answer()
     verdict = answer.conclusion
@@ -207,10 +215,34 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
         results += _details(run)
     return [
         Lanes(run.metrics, run.close_up),
-        *events_table(run.metrics.facts, MAX_EVENTS),
+        *run._tell_events(MAX_EVENTS),
         *replay,
         Section("The results of this run", [*results, *settings], folded=True),
     ]
+
+
+def _is_only_rows(sweep: Sweep, summary: Summary) -> bool:
+    """Return whether a repeated run might contradict the saved rows, even with the same digest."""
+    return bool(summary.saved_by) and not sweep._results
+
+
+def _tabulate_saved_run(summary: Summary, seed: int) -> list[Block]:
+    """Return who led when, and the incidents of one run, from the rows of its sweep."""
+    tables: list[Block] = []
+    for table, names in _SAVED_COLUMNS.items():
+        rows = []
+        for row in islice(summary.tables.select_run(table, seed), MAX_EVENTS):
+            rows.append([_format_cell(row[name]) for name in names])
+        if rows:
+            columns = [Column(name.replace("_", " ")) for name in names]
+            tables.append(Section(table.replace("_", " ").capitalize(), [Table(columns, rows)]))
+    return tables
+
+
+def _format_cell(value: object) -> str:
+    if isinstance(value, float):
+        return f"{value:.3f} s"
+    return ", ".join(value) if isinstance(value, tuple) else "-" if value is None else str(value)
 
 
 def _list_numbers(sweep: Sweep) -> list[Block]:

@@ -39,7 +39,7 @@ def rows_of(
         "violated": ", ".join(sorted({violation.property for violation in facts.of(Violated)})),
         "error": "",
         "findings": json.dumps([[each.code, each.fields, each.metric, each.detail] for each in findings]),
-        "checks": json.dumps(checks),
+        "checks": write_checks(checks),
         "system": start.system or start.protocol,
         "fencing": _describe_fencing(start),
         "has_workload": facts.has_workload,
@@ -72,6 +72,12 @@ def rows_of(
     for table in tables:
         rows[table] = table_rows(facts, table)
     return rows
+
+
+def write_checks(checks: Iterable[CheckResult]) -> str:
+    """Return checks as they are saved: as JSON objects, without the fields that are empty by default."""
+    kept = ("observed", "fields", "seed", "runs")
+    return json.dumps([{k: v for k, v in check._asdict().items() if v or k in kept} for check in checks])
 
 
 def _describe_longest_election(facts: Facts) -> Row:
@@ -146,13 +152,14 @@ def checks_in(run: Row) -> list[CheckResult]:
     if run["error"]:
         return [EXCEPTION._replace(seed=seed)]
     try:
-        return [check._replace(seed=seed, runs=1) for check in _parse_checks(run["checks"])]
+        return [check._replace(seed=seed, runs=1) for check in parse_checks(run["checks"])]
     except (LookupError, TypeError, ValueError, RecursionError) as error:
         raise TraceError(f"the checks of the run with seed {seed} are damaged") from error
 
 
 @lru_cache(maxsize=64)  # most runs of a sweep have the same
-def _parse_checks(text: str) -> list[CheckResult]:
+def parse_checks(text: str) -> list[CheckResult]:
+    """Return the checks that `write_checks` has written. Raise ValueError or LookupError for damage."""
     checks = _build_parser()(text)
     if not checks:
         raise ValueError("no checks")

@@ -23,6 +23,9 @@ from sim.untrusted.files import open_file
 
 FORMAT = "leadersim-trace"
 VERSION = 13
+OLDEST_VERSION = 12
+FORMER_KINDS: dict[str, str | None] = {}
+"""Today's name of each kind of record that a release has saved under another, or None if it is gone."""
 _KIND = re.compile(rb'\{"kind": ?"(\w+)",')
 _CONTROL = re.compile(rb"(?<!\\)(?:\\\\)*\\u00(?:[01]|7[fF]|[89])")  # as JSON writes it
 
@@ -71,20 +74,22 @@ def _check_header(path: Path, line: bytes) -> None:
         header = None
     if not isinstance(header, dict) or header.get("format") != FORMAT:
         raise TraceError(f"{path}:1: not a leadersim trace")
-    if header.get("version") != VERSION:
+    if header.get("version") not in range(OLDEST_VERSION, VERSION + 1):
         raise TraceError(
-            f"{path}:1: trace version {header.get('version')!r}; this leadersim reads version {VERSION}. "
-            "Run the scenario again and save it"
+            f"{path}:1: trace version {header.get('version')!r}; this leadersim reads versions "
+            f"{OLDEST_VERSION} to {VERSION}. Run the scenario again and save it"
         )
 
 
 def _parse_records(path: Path, lines: Iterable[bytes], leave_out: Collection[str]) -> Iterator[Record]:
     for number, line in enumerate(lines, start=2):
         opening = _KIND.match(line)
-        if opening is None or (kind := opening[1].decode()) not in BY_KIND:
-            raise TraceError(f"{path}:{number}: not a record: it does not begin with a known kind")
-        if kind in leave_out:
+        saved = opening[1].decode() if opening else ""
+        kind = FORMER_KINDS.get(saved, saved)
+        if kind is None or kind in leave_out:
             continue
+        if opening is None or kind not in BY_KIND:
+            raise TraceError(f"{path}:{number}: not a record: it does not begin with a known kind")
         # A control character could reach a terminal or a plot. The first test only saves time.
         if rb"\u00" in line and _CONTROL.search(line):
             raise TraceError(f"{path}:{number}: not a record: found a control character")
@@ -98,7 +103,7 @@ def _parse_records(path: Path, lines: Iterable[bytes], leave_out: Collection[str
 
 @cache
 def _build_validator(kind: str) -> TypeAdapter[Record]:
-    make_strict = with_config(ConfigDict(strict=True, extra="forbid"))
+    make_strict = with_config(ConfigDict(strict=True, extra="ignore"))
     return TypeAdapter(make_strict(BY_KIND[kind]))
 
 
