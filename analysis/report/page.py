@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from collections.abc import Sequence
 from dataclasses import replace
 from io import BytesIO
@@ -271,6 +272,7 @@ def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
     if not values:
         return []
     written = yaml.safe_dump(dict(values), sort_keys=False, default_flow_style=None, allow_unicode=True)
+    written = re.sub(r"(\d+\s+){20}[\d\s]+", "... ", written)  # the samples of a data file
     return [Section("Settings", [Code(written)], folded=True)]
 
 

@@ -304,6 +304,7 @@ class Scenario(Model):
     _needs_trust: bool = PrivateAttr(False)
     _folder: Path = PrivateAttr(Path())  # what the paths of data files are relative to
     _data_files: tuple[tuple[str, Path], ...] = PrivateAttr(())  # each as it is written, and its path
+    _data_values: Mapping[tuple[str, str], object] = PrivateAttr({})  # see `Trust.values`
     _file: File | None = PrivateAttr(None)
 
     @field_validator("schema_version")
@@ -429,6 +430,11 @@ class Scenario(Model):
         values: dict[str, Any] = _make_paths_absolute(self.written, self._folder)
         return values
 
+    def _as_saved(self) -> dict[str, Any]:
+        """Return the scenario as a dict that has the values of its data files, and not their paths."""
+        values: dict[str, Any] = _insert_data(self.written, self._data_values)
+        return values
+
     def to_yaml(self) -> str:
         """Return the text of a scenario file that gives the same runs. Paths of data files are absolute."""
         return to_yaml({"schema": VERSION, **self.as_dict()})
@@ -466,6 +472,17 @@ class Scenario(Model):
 def write_warm_up(scenario: Scenario) -> str:
     """Return the warm-up as a file would state it. An edited copy needs it, or its default could change."""
     return "auto" if scenario.warm_up == "auto" else write_duration(scenario.warm_up)
+
+
+def _insert_data(value: object, data: Mapping[tuple[str, str], object], key: str = "") -> Any:
+    """Return scenario values with the contents of data files in place of their paths."""
+    if key in ("empirical", "histogram"):
+        return data.get((key, repr(value)), value)
+    if key == "matrix" and isinstance(value, str):
+        return data[key, ""]
+    if isinstance(value, Mapping):
+        return {name: _insert_data(part, data, name) for name, part in value.items()}
+    return tuple(_insert_data(part, data) for part in value) if isinstance(value, tuple) else value
 
 
 def _make_paths_absolute(value: object, folder: Path, key: str = "") -> Any:

@@ -150,6 +150,8 @@ def _read_by_fields(kind: type, content: object, unit: Quantity[int]) -> Distrib
 
 def _read_empirical(content: object, unit: Quantity[int], context: Context) -> Distribution:
     options = {"file": content} if isinstance(content, str) else content
+    if isinstance(options, Mapping) and options.keys() == {"saved"}:  # as a saved result has them
+        return _make_empirical(tuple(sorted(map(int, str(options["saved"]).split(" ")))), unit)
     if not isinstance(options, Mapping) or "file" not in options:
         raise ValueError(
             f"found {describe(content)}, expected a file, or {{file: ..., column: ..., unit: ...}}"
@@ -168,7 +170,12 @@ def _read_empirical(content: object, unit: Quantity[int], context: Context) -> D
         if sum(map(len, context.columns.values())) > VALUES_MAX:
             raise ValueError(f"found more measured values than the limit of {VALUES_MAX:,} in one scenario")
         context.columns[key] = read_column(path, unit.units, options.get("column"), options.get("unit"))
-    values = context.columns[key]
+    if ("empirical", repr(content)) not in context.trust.values:
+        context.trust.values["empirical", repr(content)] = {"saved": " ".join(map(str, context.columns[key]))}
+    return _make_empirical(context.columns[key], unit)
+
+
+def _make_empirical(values: tuple[int, ...], unit: Quantity[int]) -> Distribution:
     if values[0] < unit.minimum or values[-1] > unit.maximum:
         limits = f"outside the limits {unit.minimum} to {unit.maximum}"
         raise ValueError(f"found values from {values[0]} to {values[-1]}, {limits}")

@@ -59,6 +59,11 @@ def read(content: object, context: Context, default_metric: str = "") -> Histogr
                 raise ValueError(f"found more histogram files than the limit of {FILES_MAX} in one scenario")
             context.histograms[source] = _load_buckets(*source)
         buckets = context.histograms[source]
+        written = {
+            UNBOUNDED if at == math.inf else write_duration(at): count for at, count in buckets.items()
+        }
+        kept = {"maximum": options["maximum"]} if "maximum" in options else {}
+        context.trust.values["histogram", repr(content)] = {"buckets": written, **kept}
     with collect_errors() as at, at("maximum"):
         maximum_ns = quantities.duration(options["maximum"]) if "maximum" in options else None
     return from_buckets(buckets, maximum_ns, context.notices)

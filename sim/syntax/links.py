@@ -214,6 +214,8 @@ def _read_regions(written: _Regions, context: Context) -> Regions:
     used = tuple(dict.fromkeys(place.values()))
     with collect_errors() as at, at("matrix"):
         one_way = {(a, b): _find_one_way_ns(written.matrix, a, b) for a in used for b in used}
+    trips = {a: {b: quantities.write_duration(2 * one_way[a, b]) for b in used} for a in used}
+    context.trust.values["matrix", ""] = trips  # a scenario has only one
     if context.names is not None:
         context.names = context.names._replace(regions=used)
         context.place = place = _complete_placement(place, context.names, context.notices)

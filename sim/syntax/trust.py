@@ -28,12 +28,14 @@ class Trust:
         trusted: True to allow every module and file, False to allow none, or the allowed ones.
         used: Whether the scenario needed a module or file that only `trusted=True` allows.
         files: The paths that `file` has returned, by their names in the scenario.
+        values: What the scenario could state in place of each data file, by the key and its value as text.
     """
 
     folder: Path | None
     trusted: Trusted
     used: bool = False
     files: dict[str, Path] = field(default_factory=dict)
+    values: dict[tuple[str, str], object] = field(default_factory=dict)
 
     @property
     def _listed(self) -> Collection[str]:
