@@ -9,6 +9,7 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis import sweep
+from analysis.combination import combine
 from analysis.result import Result
 from leadersim._arguments import checked
 from leadersim._run.drawing import draw
@@ -23,7 +24,7 @@ if TYPE_CHECKING:
 
 @checked
 def read(
-    path: str | Path, *, leave_out: Collection[str] = (), trusted: Trusted | None = None
+    path: str | Path, *others: str | Path, leave_out: Collection[str] = (), trusted: Trusted | None = None
 ) -> Result | sweep.Sweep:
     """Load results that were saved by `Result.write`, `Sweep.save`, or the `out` option.
 
@@ -32,6 +33,8 @@ def read(
     Args:
         path: A trace file, the directory of one saved run, a directory that contains several saved runs, or
             the directory of a saved sweep.
+        others: Further paths. All become one `Sweep`, whose column `settings` names the folder of each row.
+            Configurations are pooled if they were saved with `out`, and differ only in their seeds.
         leave_out: Kinds of trace events to skip. A full trace loads much faster without the kind "noted",
             which protocols emit with `Host.note`.
         trusted: Pass True to let `Sweep.result` import the modules and read the files that a saved scenario
@@ -54,9 +57,10 @@ def read(
         ...     leadersim.read(directory).metrics["leader_changes"]
         1
     """
-    target = follow_argument(Path(path))
+    targets = {Path(each): follow_argument(Path(each)) for each in (path, *others)}
     with one_call(trusted is True):
-        saved = sweep.read(target, leave_out)
+        loaded = {given: sweep.read(target, leave_out) for given, target in targets.items()}
+    saved = combine(loaded) if others else loaded[Path(path)]
     if isinstance(saved, Result):
         return saved
     return replace(saved, rerun=partial(_rerun, trusted=trusted or False), draw=draw)
