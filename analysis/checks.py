@@ -83,6 +83,7 @@ _METRIC_OF_PROPERTY = {
 }
 """The properties whose violation a metric also counts, whether or not an assumption was broken."""
 _REMARKS_ON_A_SWEEP = ("unequal-timeouts", "unequal-nodes", "sweep-resumed", "saved-files")
+"""The notices with which a sweep can still pass."""
 _NOT_OF_SAFETY = LIVENESS | {"exception", "uncaught_exception"}
 _PROLONGED_BY_HANDOVERS = ("election_time", "handover_time", "downtime", "longest_outage", "availability")
 
@@ -158,7 +159,10 @@ def decide(parts: Iterable[str | bool | None]) -> str:
 
 
 def check_notice(code: str, fields: Mapping[str, object]) -> list[CheckResult]:
-    """Return the check behind a notice on a whole sweep. Unless it is a known remark, runs are missing."""
+    """Return the check behind a notice on a whole sweep, or none if it is one of `_REMARKS_ON_A_SWEEP`.
+
+    Any other notice is taken to mean that runs are missing, so a new one cannot lead to a false pass.
+    """
     return [] if code in _REMARKS_ON_A_SWEEP else [report_unknown("runs", code, **fields)]
 
 

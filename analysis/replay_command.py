@@ -3,8 +3,9 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from dataclasses import dataclass
+from dataclasses import dataclass, field
 
+from analysis.portable_paths import make_portable, replace_paths
 from sim.shell import BLANK, find_modules, path_argument, quoted, split_words
 
 
@@ -20,12 +21,14 @@ class ReplayCommand:
         protocol: The value of `--protocol`, or "".
         overrides: The values of `--set`.
         trust: Whether the command needs `--trust`.
+        files: The paths that the overrides may name. A saved result has no absolute path.
     """
 
     source: str
     protocol: str = ""
     overrides: Sequence[str] = ()
     trust: bool = False
+    files: Sequence[str] = field(default=(), compare=False)
 
     def format(self, seed: int | None, *options: str, verb: str = "run") -> str:
         """Return the command for one seed, or for the scenario's own, quoted for a shell.
@@ -56,7 +59,11 @@ class ReplayCommand:
 
     def as_dict(self) -> dict[str, object]:
         """Return what a saved result stores. Only the user may decide to trust a scenario, and no file."""
-        return {"source": self.source, "protocol": self.protocol, "overrides": list(self.overrides)}
+        return {
+            "source": make_portable(self.source),
+            "protocol": self.protocol,
+            "overrides": [replace_paths(override, self.files) for override in self.overrides],
+        }
 
 
 def read_command(saved: object) -> ReplayCommand | None:

@@ -8,14 +8,15 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis import sweep
+from analysis import reading
 from analysis.combination import combine
 from analysis.result import Result
+from analysis.sweep import Sweep
 from leadersim._arguments import checked
 from leadersim._run.drawing import draw
 from sim.interface import one_call
 from sim.syntax.trust import Trusted
-from sim.untrusted.files import follow_argument
+from sim.untrusted.files import expand_home, follow_argument
 
 if TYPE_CHECKING:
     from analysis.tables.per_run import Source
@@ -25,16 +26,18 @@ if TYPE_CHECKING:
 @checked
 def read(
     path: str | Path, *others: str | Path, leave_out: Collection[str] = (), trusted: Trusted | None = None
-) -> Result | sweep.Sweep:
+) -> Result | Sweep:
     """Load results that were saved by `Result.write`, `Sweep.save`, or the `out` option.
 
-    Loading never executes code from the saved files.
+    Whatever leadersim 7.0 or later has saved opens with the verdict and the numbers that it had. Loading
+    never executes code from the saved files, and never changes them.
 
     Args:
         path: A trace file, the directory of one saved run, a directory that contains several saved runs, or
             the directory of a saved sweep.
-        others: Further paths. All become one `Sweep`, whose column `settings` names the folder of each row.
-            Configurations are pooled if they were saved with `out`, and differ only in their seeds.
+        others: Further paths, as in `read("main", "pr")`. All become one `Sweep`, whose column `settings`
+            names the folder of each row, and whose method `difference` compares two rows. Rows are pooled
+            only if they differ in nothing but their seeds, and share none of them.
         leave_out: Kinds of trace events to skip. A full trace loads much faster without the kind "noted",
             which protocols emit with `Host.note`.
         trusted: Pass True to let `Sweep.result` import the modules and read the files that a saved scenario
@@ -47,7 +50,7 @@ def read(
 
     Raises:
         TraceError: There is no run at that path, the directory holds different kinds of results, or a file is
-            corrupt, truncated or from another version.
+            corrupt, truncated or from a newer version.
 
     Example:
         >>> import tempfile
@@ -57,9 +60,9 @@ def read(
         ...     leadersim.read(directory).metrics["leader_changes"]
         1
     """
-    targets = {Path(each): follow_argument(Path(each)) for each in (path, *others)}
+    targets = {Path(each): follow_argument(Path(expand_home(each))) for each in (path, *others)}
     with one_call(trusted is True):
-        loaded = {given: sweep.read(target, leave_out) for given, target in targets.items()}
+        loaded = {given: reading.read(target, leave_out) for given, target in targets.items()}
     saved = combine(loaded) if others else loaded[Path(path)]
     if isinstance(saved, Result):
         return saved

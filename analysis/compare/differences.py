@@ -1,30 +1,125 @@
-"""How much two configurations differ, seed by seed. This describes, and never decides a verdict."""
+"""How much two configurations differ, seed by seed. This describes, and never decides a verdict.
+
+Two runs with the same seed share most of their randomness, so their difference varies much less than either
+run. Seeds are independent of each other, so the interval also holds if the two runs share none. It cannot
+show rare harm that no seed met.
+"""
 
 from __future__ import annotations
 
-from analysis.confidence import Estimate, mean
-from analysis.summary.summary import Summary
+from collections.abc import Callable, Iterator, Sequence
+from statistics import fmean
 
-COMPARED = ("election_time", "split_brain_time", "downtime")
+from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate, mean
+from analysis.formatting import format_share, format_value
+from analysis.grouping import group_by
+from analysis.render import Block, Column, Paragraph, Table
+from analysis.summary.summary import Summary
+from analysis.summary.varied import SETTINGS
+
+COMPARED = {"election_time": "election time", "split_brain_time": "split brain", "downtime": "downtime"}
+"""The metrics that get a difference, with their labels."""
 
 
 def find_obstacle(first: Summary, second: Summary) -> str:
     """Return why the runs of two configurations cannot be paired, or ""."""
     if first.saved_by != second.saved_by:
-        return "different releases have measured them"
-    if set(first._seeds) != set(second._seeds) or first.is_unfinished or second.is_unfinished:
-        return "they have not finished the same seeds"
-    return "" if all(first.has_finished + second.has_finished) else "an exception has ended some runs"
+        return "different releases of leadersim measured them"
+    if first.is_unfinished or second.is_unfinished:
+        return "some of their runs are missing"
+    if set(first._seeds) != set(second._seeds):
+        return "they have different seeds"
+    if not all(first.has_finished + second.has_finished):
+        return "an exception ended some of their runs"
+    return ""
 
 
-def subtract(first: Summary, second: Summary, metric: str) -> Estimate | None:
-    """Return the mean of the second value minus the first, or None unless each run has a final value.
+def find_gap(first: Summary, second: Summary, metric: str) -> str:
+    """Return why a metric has no difference, or "".
 
-    Leaving out a pair would favour the configuration whose worst runs never ended. Seeds are independent of
-    each other, so the interval holds even if the two runs of a seed have no randomness in common.
+    Leaving out a pair of runs would favour the configuration whose worst runs never ended.
     """
-    before, after = first.values(metric), second.values(metric)
-    is_censored = first.lower_bounds(metric) or second.lower_bounds(metric)
-    if is_censored or not before or before.keys() != after.keys():
-        return None
-    return mean([after[seed] - value for seed, value in before.items()])
+    if first.lower_bounds(metric) or second.lower_bounds(metric):
+        return "unknown: some runs ended too early"
+    seeds = first.values(metric).keys()
+    if seeds != second.values(metric).keys():
+        return "unknown: some seeds have it in only one row"
+    return "" if seeds else "not measured"
+
+
+def subtract(first: Summary, second: Summary, metric: str) -> Estimate:
+    """Return the mean of the second value minus the first. There must be neither an obstacle nor a gap."""
+    differences = _list_differences(first, second, metric)
+    if len(differences) >= FEWEST_FOR_A_MEAN and min(differences) == max(differences):
+        # A change without any effect must meet a test such as `high < 0.01`, which NaN would fail.
+        return Estimate(differences[0], differences[0], differences[0])
+    return mean(differences)
+
+
+def _list_differences(first: Summary, second: Summary, metric: str) -> list[float]:
+    after = second.values(metric)
+    return [after[seed] - before for seed, before in first.values(metric).items()]
+
+
+def _list_pairs(summaries: Sequence[Summary]) -> list[tuple[Summary, Summary]]:
+    """Return the only two rows, or else each row with its like in the first folder that has one."""
+    if len(summaries) == 2:
+        return [(summaries[0], summaries[1])]
+
+    def identify(summary: Summary) -> tuple[object, ...]:
+        return tuple(value for column, value in summary.columns.items() if column != SETTINGS)
+
+    pairs = []
+    for first, *others in group_by([each for each in summaries if each.folder], identify).values():
+        pairs += [(first, other) for other in others]
+    return pairs
+
+
+def describe_differences(summaries: Sequence[Summary], name: Callable[[Summary], str]) -> Iterator[Block]:
+    """Yield a table for each pair of rows with enough seeds. For folders, also say why one is missing."""
+    obstacles = []
+    for first, second in _list_pairs(summaries):
+        obstacle = find_obstacle(first, second)
+        if not obstacle and first.runs < FEWEST_FOR_A_MEAN:
+            obstacle = f"that needs {FEWEST_FOR_A_MEAN} seeds"
+        if not obstacle:
+            yield Paragraph(f"{name(second)} minus {name(first)}, paired by seed:")
+            yield _tabulate(first, second)
+        elif first.folder:
+            obstacles.append(obstacle)
+    for obstacle in dict.fromkeys(obstacles):
+        yield Paragraph(f"No difference is calculated between rows, because {obstacle}.", minor=True)
+
+
+def _tabulate(first: Summary, second: Summary) -> Table:
+    columns = [Column(), Column("mean", "number"), Column("relative", "number"), Column("95% interval")]
+    return Table(
+        columns, [[label, *_format_cells(first, second, metric)] for metric, label in COMPARED.items()]
+    )
+
+
+def _format_cells(first: Summary, second: Summary, metric: str) -> list[str]:
+    if gap := find_gap(first, second, metric):
+        return ["-", "-", gap]
+    differences = _list_differences(first, second, metric)
+    if not any(differences):
+        return ["0s", "-", "equal in every seed"]
+
+    estimate = subtract(first, second, metric)
+    before = fmean(first.values(metric).values())
+    relative = _sign(estimate.value) + format_share(abs(estimate.value) / before) if before else "-"
+    if estimate.low is not None and estimate.high is not None:
+        interval = f"{_format_signed(estimate.low)} to {_format_signed(estimate.high)}"
+        if estimate.low <= 0 <= estimate.high:
+            interval += ", which includes 0"
+    else:
+        interval = f"none: only {len(differences)} seeds have it"
+    return [_format_signed(estimate.value), relative, interval]
+
+
+def _format_signed(seconds: float) -> str:
+    return _sign(seconds) + format_value(abs(seconds), "seconds")
+
+
+def _sign(value: float) -> str:
+    return "-" if value < 0 else "+"

@@ -666,7 +666,8 @@ class Metrics(Mapping[str, Value]):
     def _restore(self, row: Mapping[str, Value]) -> None:
         """Take the values from a saved row of `runs`. A metric that it lacks was not measured."""
         for name in METRICS:
-            value, bound = row.get(name), row.get(f"{name}_at_least")
+            value = row.get(name)
+            bound = row.get(f"{name}_at_least")
             if bound is not None:
                 self._observed[name] = Observed(bound, censored=True)
             else:

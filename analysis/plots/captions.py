@@ -11,12 +11,15 @@ from analysis.formatting import (
     format_count,
     setting_name,
 )
+from analysis.gathering import Variants
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.election_time import TIMES, name_metric
 from analysis.plots.style import truncate
+from analysis.reading import read_sweep
+from analysis.saved.sweeps import is_sweep
 from analysis.summary.summary import Summary
 from analysis.summary.varied import cells, setting_column
-from analysis.sweep import Sweep, Variants, is_sweep, read_sweep
+from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, SourceItem, items
 
 _SELF_EVIDENT = ("scenario", "protocol", "cause", Variants.COLUMN)

@@ -13,6 +13,7 @@ from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import Dimension, dimensions, join_dimensions
 from analysis.compare.three_results import is_election_blocked, is_same_leader_elected
 from analysis.formatting import format_count
+from analysis.gathering import Variants
 from analysis.grouping import group_by
 from analysis.plots.bar_table import draw_table
 from analysis.plots.curves import Lines, choose_panels, draw_curves
@@ -21,7 +22,7 @@ from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import TABULATED
 from analysis.summary.summary import Summary
 from analysis.summary.varied import SETTINGS
-from analysis.sweep import Sweep, Variants
+from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
 from sim.escaping import escape

@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-import re
 from collections.abc import Sequence
 from dataclasses import replace
 from io import BytesIO
-from itertools import compress, islice
+from itertools import compress
 from typing import TYPE_CHECKING
 
 import yaml
@@ -30,13 +29,16 @@ from analysis.render import (
 )
 from analysis.render.lanes.element import close_up_of
 from analysis.report.incident import IncidentAnalysis, incident_page
+from analysis.report.saved_run import tabulate_saved_run
 from analysis.result import Result
+from analysis.saved.scenarios import abbreviate_samples
 from analysis.summary.details import of_one_run
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
-from sim.errors import UserError
+from sim.errors import UserError, one_line
 from sim.trace.records import Message
+from sim.trace.wording import join_words
 
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
@@ -44,11 +46,6 @@ if TYPE_CHECKING:
 MAX_CONFIGURATIONS = 36
 """So many configurations, those with the worst verdicts, show a run. The others say how to replay one."""
 MAX_EVENTS = 30
-_SAVED_COLUMNS = {
-    "leader_changes": ("onset", "cause", "old_leader", "new_leader", "election_time"),
-    "split_brain": ("start", "length", "leaders", "stale_writes"),
-    "outages": ("start", "length", "cause"),
-}
 PHONE_COLUMNS = 8
 """How many columns of a comparison fit on a phone, counting those that name the case and the protocol."""
 
@@ -90,10 +87,10 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
     With the `analysis` of `explain`, the page is a post-mortem.
     """
     summary = sweep._summaries[0]  # `sweep._summary` may be a copy, for which the sweep has no scenario
-    if len(sweep._summaries) > 1 or summary.runs != 1 or _is_only_rows(sweep, summary):
+    if len(sweep._summaries) > 1 or summary.runs != 1:
         return None
     try:
-        run = sweep.result()
+        run = _repeat(sweep, summary, summary.worst_seed)
     except UserError:
         return None
     metrics = run.metrics
@@ -199,14 +196,11 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
     """Return the timeline and the events of one of many runs. Only the open run gets plots of its own."""
     replay = [Code(command)] if (command := summary.replay(seed)) else []
     settings = _settings(sweep, summary)
-    if _is_only_rows(sweep, summary):
-        text = f"leadersim {summary.saved_by} saved these tables of the run, but no timeline."
-        return [Paragraph(text), *_tabulate_saved_run(summary, seed), *replay, *settings]
     try:
-        run = sweep._repeat(summary, seed)
+        run = _repeat(sweep, summary, seed)
     except UserError as error:
-        saved = _tabulate_saved_run(summary, seed)
-        return [Paragraph(f"This run cannot be shown: {error}"), *saved, *replay, *settings]
+        reason = Paragraph(f"This run cannot be replayed: {one_line(error)}")
+        return [reason, *tabulate_saved_run(summary, seed, MAX_EVENTS), *replay, *settings]
 
     answer = run._summary.answer()
     verdict = answer.conclusion
@@ -222,28 +216,20 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
     ]
 
 
-def _is_only_rows(sweep: Sweep, summary: Summary) -> bool:
-    """Return whether a repeated run might contradict the saved rows, even with the same digest."""
-    return bool(summary.saved_by) and not sweep._results
+def _repeat(sweep: Sweep, summary: Summary, seed: int) -> Result:
+    """Return a run for its timeline. Raise UserError if that might contradict the rows of the sweep.
 
-
-def _tabulate_saved_run(summary: Summary, seed: int) -> list[Block]:
-    """Return who led when, and the incidents of one run, from the rows of its sweep."""
-    tables: list[Block] = []
-    for table, names in _SAVED_COLUMNS.items():
-        rows = []
-        for row in islice(summary.tables.select_run(table, seed), MAX_EVENTS):
-            rows.append([_format_cell(row[name]) for name in names])
-        if rows:
-            columns = [Column(name.replace("_", " ")) for name in names]
-            tables.append(Section(table.replace("_", " ").capitalize(), [Table(columns, rows)]))
-    return tables
-
-
-def _format_cell(value: object) -> str:
-    if isinstance(value, float):
-        return f"{value:.3f} s"
-    return ", ".join(value) if isinstance(value, tuple) else "-" if value is None else str(value)
+    An equal digest is not enough, because the same trace can be measured by other rules.
+    """
+    if summary in sweep._results:
+        return sweep._repeat(summary, seed)
+    if summary.saved_by:
+        raise UserError(f"leadersim {summary.saved_by} saved its tables, but no timeline.")
+    run = sweep._repeat(summary, seed)
+    differences = run._list_differences(next(summary.tables.select_run("runs", seed)))
+    if differences:
+        raise UserError(f"the installed leadersim would differ in {join_words(differences)}.")
+    return run
 
 
 def _list_numbers(sweep: Sweep) -> list[Block]:
@@ -271,8 +257,8 @@ def _settings(sweep: Sweep, summary: Summary) -> list[Block]:
     values = sweep._scenarios.get(summary)
     if not values:
         return []
-    written = yaml.safe_dump(dict(values), sort_keys=False, default_flow_style=None, allow_unicode=True)
-    written = re.sub(r"(\d+\s+){20}[\d\s]+", "... ", written)  # the samples of a data file
+    shown = abbreviate_samples(values)
+    written = yaml.safe_dump(shown, sort_keys=False, default_flow_style=None, allow_unicode=True)
     return [Section("Settings", [Code(written)], folded=True)]
 
 

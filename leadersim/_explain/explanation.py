@@ -7,10 +7,10 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+from analysis.gathering import gather
 from analysis.render import Answer, Displayable, Finding, html, markdown
 from analysis.replay_command import ReplayCommand
 from analysis.result import Result
-from analysis.sweep import gather
 from analysis.verdict import HasVerdict
 from leadersim._arguments import Overrides, Source, checked
 from leadersim._cases.editing import Case

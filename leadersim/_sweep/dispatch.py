@@ -12,10 +12,10 @@ from concurrent.futures import FIRST_COMPLETED, BrokenExecutor, CancelledError, 
 from dataclasses import replace
 from heapq import heappop, heappush
 
+from analysis.saved.parts import Span
 from analysis.summary.chunks import Chunk
-from analysis.sweep_files import Span
+from leadersim._sweep.crashed_runs import crashed
 from leadersim._sweep.pools import PATIENCE_S, Pool
-from leadersim._sweep.store import crashed
 from leadersim._sweep.worker import ChunkResult, Work, run_chunk
 from leadersim.errors import SweepLost
 from sim.errors import UserError, one_line

@@ -111,7 +111,7 @@ def build(
     scenario._source = document.name
     scenario._needs_trust = trust.used
     scenario._data_files = tuple(trust.files.items())
-    scenario._data_values = trust.values
+    scenario._data_contents = trust.contents
     scenario._folder = (trust.folder or FilePath()).absolute()
     return scenario
 

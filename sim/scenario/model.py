@@ -22,6 +22,7 @@ from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
 from sim.scenario.notices import list_network_notices, list_timer_notices, list_workload_notices
 from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
+from sim.syntax.distributions import write_sample
 from sim.syntax.links import Network
 from sim.syntax.mistakes import Mistake, WrongKey
 from sim.syntax.python_values import PassedSpec
@@ -304,7 +305,7 @@ class Scenario(Model):
     _needs_trust: bool = PrivateAttr(False)
     _folder: Path = PrivateAttr(Path())  # what the paths of data files are relative to
     _data_files: tuple[tuple[str, Path], ...] = PrivateAttr(())  # each as it is written, and its path
-    _data_values: Mapping[tuple[str, str], object] = PrivateAttr({})  # see `Trust.values`
+    _data_contents: Mapping[tuple[str, str], Any] = PrivateAttr({})  # as in `Trust.contents`
     _file: File | None = PrivateAttr(None)
 
     @field_validator("schema_version")
@@ -432,7 +433,7 @@ class Scenario(Model):
 
     def _as_saved(self) -> dict[str, Any]:
         """Return the scenario as a dict that has the values of its data files, and not their paths."""
-        values: dict[str, Any] = _insert_data(self.written, self._data_values)
+        values: dict[str, Any] = _insert_data(self.written, self._data_contents)
         return values
 
     def to_yaml(self) -> str:
@@ -474,15 +475,19 @@ def write_warm_up(scenario: Scenario) -> str:
     return "auto" if scenario.warm_up == "auto" else write_duration(scenario.warm_up)
 
 
-def _insert_data(value: object, data: Mapping[tuple[str, str], object], key: str = "") -> Any:
-    """Return scenario values with the contents of data files in place of their paths."""
-    if key in ("empirical", "histogram"):
-        return data.get((key, repr(value)), value)
-    if key == "matrix" and isinstance(value, str):
-        return data[key, ""]
-    if isinstance(value, Mapping):
-        return {name: _insert_data(part, data, name) for name, part in value.items()}
-    return tuple(_insert_data(part, data) for part in value) if isinstance(value, tuple) else value
+def _insert_data(value: object, contents: Mapping[tuple[str, str], Any], key: str = "") -> Any:
+    """Return scenario values with the `contents` of data files in place of their paths."""
+    if key in ("empirical", "histogram") and (key, repr(value)) in contents:
+        read = contents[key, repr(value)]
+        return {"saved": write_sample(read)} if key == "empirical" else read
+    if isinstance(value, tuple):
+        return tuple(_insert_data(part, contents) for part in value)
+    if not isinstance(value, Mapping):
+        return value
+    inserted = {name: _insert_data(part, contents, name) for name, part in value.items()}
+    if (key, "matrix") in contents and isinstance(value.get("matrix"), str):
+        inserted["matrix"] = contents[key, "matrix"]
+    return inserted
 
 
 def _make_paths_absolute(value: object, folder: Path, key: str = "") -> Any:

@@ -6,6 +6,7 @@ import os
 import re
 from collections.abc import Mapping
 from dataclasses import Field, fields
+from functools import lru_cache
 from typing import Annotated
 
 from sim.rng.distributions import (
@@ -41,6 +42,7 @@ DURATIONS = (quantities.duration, quantities.positive_duration)
 """The quantities that a histogram can have."""
 VALUES_MAX = 4_000_000
 """A scenario that has read more than this many values from CSV files may not read another column."""
+_SAVED_SAMPLE = re.compile(r"-?[0-9]{1,19}(?: -?[0-9]{1,19})*+")
 _RANGE_WITH_DASH = re.compile(r"([0-9.]+ ?[a-z%]*)(?<!e) ?- ?([0-9.]+ ?[a-z%]+)")  # but not 1e-05s
 
 
@@ -150,8 +152,8 @@ def _read_by_fields(kind: type, content: object, unit: Quantity[int]) -> Distrib
 
 def _read_empirical(content: object, unit: Quantity[int], context: Context) -> Distribution:
     options = {"file": content} if isinstance(content, str) else content
-    if isinstance(options, Mapping) and options.keys() == {"saved"}:  # as a saved result has them
-        return _make_empirical(tuple(sorted(map(int, str(options["saved"]).split(" ")))), unit)
+    if isinstance(options, Mapping) and options.keys() == {"saved"}:
+        return _make_empirical(_read_saved_sample(options["saved"]), unit)
     if not isinstance(options, Mapping) or "file" not in options:
         raise ValueError(
             f"found {describe(content)}, expected a file, or {{file: ..., column: ..., unit: ...}}"
@@ -170,9 +172,20 @@ def _read_empirical(content: object, unit: Quantity[int], context: Context) -> D
         if sum(map(len, context.columns.values())) > VALUES_MAX:
             raise ValueError(f"found more measured values than the limit of {VALUES_MAX:,} in one scenario")
         context.columns[key] = read_column(path, unit.units, options.get("column"), options.get("unit"))
-    if ("empirical", repr(content)) not in context.trust.values:
-        context.trust.values["empirical", repr(content)] = {"saved": " ".join(map(str, context.columns[key]))}
+    context.trust.contents["empirical", repr(content)] = context.columns[key]
     return _make_empirical(context.columns[key], unit)
+
+
+@lru_cache(maxsize=8)  # so that the configurations of a sweep share one text
+def write_sample(values: tuple[int, ...]) -> str:
+    """Return measured values as `{empirical: {saved: ...}}` states them. A list would be slow to load."""
+    return " ".join(map(str, values))
+
+
+def _read_saved_sample(written: object) -> tuple[int, ...]:
+    if not isinstance(written, str) or not _SAVED_SAMPLE.fullmatch(written):
+        raise ValueError(f"found {describe(written)}, expected whole nanoseconds, separated by spaces")
+    return tuple(sorted(map(int, written.split())))
 
 
 def _make_empirical(values: tuple[int, ...], unit: Quantity[int]) -> Distribution:
@@ -212,6 +225,9 @@ def build_schema(unit: Quantity[int]) -> dict[str, object]:
     text = {"type": "string", "minLength": 1}
     ranges = build_range_schemas(unit)
     file = build_mapping_schema({"file": text, "column": text, "unit": text}, ["file"])
+    saved = build_mapping_schema(
+        {"saved": text}, ["saved"], "The values in nanoseconds, as a saved result has them."
+    )
     measured = (
         "Measured values: a CSV file, relative to the scenario, with the unit in the header. "
         "Each value is drawn independently, so their order is lost."
@@ -220,7 +236,7 @@ def build_schema(unit: Quantity[int]) -> dict[str, object]:
     for name, kind in BY_FIELDS.items():
         keys = {field.name: value if field.type == "int" else number for field in fields(kind)}
         kinds[name] = build_mapping_schema(keys, list_required_fields(kind), kind.__doc__)
-    kinds["empirical"] = {"anyOf": [text, file], "description": measured}
+    kinds["empirical"] = {"anyOf": [text, file, saved], "description": measured}
     if unit in DURATIONS:
         kinds["histogram"] = histograms.build_schema()
     constant = {**value, "description": f"a constant: {unit.expected}"}

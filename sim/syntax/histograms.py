@@ -59,14 +59,18 @@ def read(content: object, context: Context, default_metric: str = "") -> Histogr
                 raise ValueError(f"found more histogram files than the limit of {FILES_MAX} in one scenario")
             context.histograms[source] = _load_buckets(*source)
         buckets = context.histograms[source]
-        written = {
-            UNBOUNDED if at == math.inf else write_duration(at): count for at, count in buckets.items()
-        }
-        kept = {"maximum": options["maximum"]} if "maximum" in options else {}
-        context.trust.values["histogram", repr(content)] = {"buckets": written, **kept}
+        saved = {key: value for key, value in options.items() if key not in ("file", "metric")}
+        context.trust.contents["histogram", repr(content)] = {"buckets": _write_buckets(buckets), **saved}
     with collect_errors() as at, at("maximum"):
         maximum_ns = quantities.duration(options["maximum"]) if "maximum" in options else None
     return from_buckets(buckets, maximum_ns, context.notices)
+
+
+def _write_buckets(buckets: Buckets) -> dict[str, float]:
+    written = {}
+    for bound, count in buckets.items():
+        written[UNBOUNDED if bound == math.inf else write_duration(int(bound))] = count
+    return written
 
 
 def _read_buckets(written: object) -> Buckets:

@@ -214,12 +214,18 @@ def _read_regions(written: _Regions, context: Context) -> Regions:
     used = tuple(dict.fromkeys(place.values()))
     with collect_errors() as at, at("matrix"):
         one_way = {(a, b): _find_one_way_ns(written.matrix, a, b) for a in used for b in used}
-    trips = {a: {b: quantities.write_duration(2 * one_way[a, b]) for b in used} for a in used}
-    context.trust.values["matrix", ""] = trips  # a scenario has only one
+    context.trust.contents["regions", "matrix"] = _write_matrix(one_way)
     if context.names is not None:
         context.names = context.names._replace(regions=used)
         context.place = place = _complete_placement(place, context.names, context.notices)
     return Regions(place, one_way, written.jitter)
+
+
+def _write_matrix(one_way_ns: Mapping[tuple[str, str], int]) -> dict[str, dict[str, str]]:
+    matrix: dict[str, dict[str, str]] = {}
+    for (source, target), time_ns in one_way_ns.items():
+        matrix.setdefault(source, {})[target] = quantities.write_duration(2 * time_ns)
+    return matrix
 
 
 def _complete_placement(place: dict[str, str], names: Names, notices: list[str]) -> dict[str, str]:

@@ -9,6 +9,7 @@ import os
 from collections.abc import Collection
 from dataclasses import dataclass, field
 from pathlib import Path
+from typing import Any
 
 from sim.interface import Argument
 from sim.shell import find_modules
@@ -28,14 +29,15 @@ class Trust:
         trusted: True to allow every module and file, False to allow none, or the allowed ones.
         used: Whether the scenario needed a module or file that only `trusted=True` allows.
         files: The paths that `file` has returned, by their names in the scenario.
-        values: What the scenario could state in place of each data file, by the key and its value as text.
+        contents: What was read from each data file, by the key that names it and that key's value as text. A
+            saved result has these contents in place of the paths.
     """
 
     folder: Path | None
     trusted: Trusted
     used: bool = False
     files: dict[str, Path] = field(default_factory=dict)
-    values: dict[tuple[str, str], object] = field(default_factory=dict)
+    contents: dict[tuple[str, str], Any] = field(default_factory=dict)
 
     @property
     def _listed(self) -> Collection[str]:

@@ -9,9 +9,9 @@ from typing import Any
 import pytest
 
 from analysis.checks import CheckResult, Outcome, check_percentile
+from analysis.gathering import gather
 from analysis.measures.metrics import Metrics
 from analysis.result import Result
-from analysis.sweep import gather
 from analysis.verdict import Verdict
 from leadersim._run.loading import from_dict
 from sim.trace.expectation import Expectation

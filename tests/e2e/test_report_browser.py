@@ -9,8 +9,8 @@ from typing import Any
 import pytest
 
 from analysis.examples import split_brain
+from analysis.gathering import gather
 from analysis.report.page import report
-from analysis.sweep import gather
 from leadersim import compare, run
 from sim.trace.records import RunStarted, Violated
 from tests.e2e.browsing import Page

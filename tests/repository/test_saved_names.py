@@ -6,8 +6,8 @@ from pathlib import Path
 import pytest
 
 import leadersim
-from analysis.migrations import ADDED_FIELDS, DROPPED
-from sim.trace.files import FORMER_KINDS
+from analysis.saved.migrations import ADDED_FIELDS, DROPPED
+from analysis.saved.traces import FORMER_KINDS
 from tests.support.saved_names import list_names
 
 RELEASES = sorted(Path(__file__).parents[1].glob("data/saved/*"))

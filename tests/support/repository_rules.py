@@ -14,7 +14,7 @@ from dataclasses import dataclass
 from functools import cache
 from pathlib import Path
 
-from sim.trace.files import without_collector
+from analysis.saved.traces import without_collector
 from tests.support.paths import ROOT
 
 Function = ast.FunctionDef | ast.AsyncFunctionDef

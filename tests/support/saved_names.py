@@ -7,7 +7,7 @@ from string import Formatter
 from analysis.checks import CheckResult
 from analysis.measures.columns import stored_columns
 from analysis.render.catalogue import catalogue
-from analysis.sweep import STORED
+from analysis.saved.parts import STORED
 from sim.interface import Argument
 from sim.trace.records import BY_KIND
 

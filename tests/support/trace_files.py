@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterable
 from pathlib import Path
 
-from sim.trace.files import write_jsonl
+from analysis.saved.traces import write_jsonl
 from sim.trace.records import Record
 from sim.untrusted.files import write_atomically
 

@@ -10,7 +10,7 @@ import pyarrow as pa
 import pyarrow.parquet as pq
 
 from analysis import tables
-from analysis.sweep_files import schema
+from analysis.saved.parts import schema
 from analysis.tables import per_run
 from leadersim._sweep import plan
 

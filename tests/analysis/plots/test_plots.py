@@ -26,7 +26,7 @@ from analysis.formatting import (
 from analysis.measures.fault_history import fault_spans
 from analysis.plots.style import HUES, figure_of
 from leadersim._cli.commands.report import KINDS as NAMES
-from leadersim._sweep.store import crashed
+from leadersim._sweep.crashed_runs import crashed
 from sim.errors import UserError
 
 

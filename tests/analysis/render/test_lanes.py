@@ -22,9 +22,9 @@ from analysis.render.lanes import (
 )
 from analysis.render.lanes.messages import HIDDEN, messages
 from analysis.render.lanes.text import plain_picture
+from analysis.saved.traces import read
 from leadersim import Result, plots, run
 from protocols.api import MS
-from sim.trace.files import read
 from sim.trace.records import (
     AnomalyDetected,
     FsyncCompleted,

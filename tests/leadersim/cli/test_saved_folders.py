@@ -91,7 +91,7 @@ def test_earlier_runs_that_were_not_replaced_are_named(capsys: pytest.CaptureFix
 def test_a_run_that_cannot_be_written_leaves_the_earlier_one(monkeypatch: pytest.MonkeyPatch) -> None:
     CALLS["run"]()
     before = read_files()
-    monkeypatch.setattr("sim.trace.files.write_jsonl", Mock(side_effect=OSError(errno.ENOSPC, "full")))
+    monkeypatch.setattr("analysis.saved.traces.write_jsonl", Mock(side_effect=OSError(errno.ENOSPC, "full")))
 
     with pytest.raises(UserError, match=r"trace\.jsonl: full"):
         leadersim.run("a.yaml", overrides={"nodes": 7}).write("out")
@@ -130,7 +130,7 @@ def test_a_sweep_that_cannot_be_written_does_not_claim_saved_runs(
     monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     with monkeypatch.context() as patch:
-        patch.setattr("analysis.sweep_files.write", Mock(side_effect=UserError("the disk is full")))
+        patch.setattr("analysis.saved.parts.write", Mock(side_effect=UserError("the disk is full")))
         assert status(COMMANDS["sweep"].split()) == 2
     printed = capsys.readouterr().err
     assert "no runs were saved" in printed

@@ -13,11 +13,11 @@ import pytest
 from hypothesis import given
 from hypothesis import strategies as st
 
+from analysis.saved.parts import Span
 from analysis.summary.chunks import Chunk
-from analysis.sweep_files import Span
+from leadersim._sweep.crashed_runs import CRASHED
 from leadersim._sweep.dispatch import Chunker, Dispatch, Finished
 from leadersim._sweep.pools import Pool
-from leadersim._sweep.store import CRASHED
 from leadersim._sweep.worker import ChunkResult, Work, rows_of_seed
 from leadersim.errors import SweepLost
 from sim.errors import UserError

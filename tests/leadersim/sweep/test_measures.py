@@ -16,7 +16,7 @@ import pandas as pd
 import pytest
 
 import leadersim
-from analysis import sweep_files
+from analysis.saved import parts
 from analysis.summary.chunks import Chunk
 from leadersim._sweep import planning
 from leadersim._sweep.placement import Placement
@@ -200,8 +200,8 @@ def test_a_sweep_is_resumed_only_with_the_same_functions(tmp_path: Path) -> None
 def test_a_saved_measure_cannot_replace_a_metric(tmp_path: Path) -> None:
     sweep(None, seeds=1).save(tmp_path)
     row = {"seed": 0, "name": "downtime", "value": 0.0}
-    encoded = sweep_files.encode("measures", {}, Chunk({"measures": [row]}))
-    sweep_files.write(tmp_path, "measures", sweep_files.Span(0, 0, 1), encoded)
+    encoded = parts.encode("measures", {}, Chunk({"measures": [row]}))
+    parts.write(tmp_path, "measures", parts.Span(0, 0, 1), encoded)
 
     with pytest.raises(TraceError, match="damaged"):
         leadersim.read(tmp_path).runs  # type: ignore[union-attr]  # noqa: B018

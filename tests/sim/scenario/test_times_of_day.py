@@ -9,6 +9,7 @@ from typing import Any
 import pytest
 
 import leadersim
+from analysis.saved import traces as files
 from leadersim._cases.oracle import liveness_end_ns
 from leadersim._explain.injected import liveness_faults
 from leadersim.config import Liveness
@@ -16,7 +17,6 @@ from leadersim.faults import Crash
 from protocols.api import MS, SECOND
 from sim.errors import Problem, ScenarioError
 from sim.faults.base import TimeRange
-from sim.trace import files
 from sim.trace.records import get_start
 from tests.support.trace_files import write_trace
 

@@ -1,11 +1,6 @@
-"""The rows of a sweep, and the directory in which they are saved.
+"""The folder of a sweep while it runs, and the rule for resuming it.
 
-    DIR/sweep.json                               the arguments, the code version and the scenarios' texts
-    DIR/runs/0000-000000000-000000499.parquet    a part: the first 500 seeds of configuration 0
-    DIR/outages/ split_brain/ leader_changes/ ... parts with other rows of the same runs
-
-Sorting the parts by name orders them by configuration and seed. The part in `runs` is written last, so its
-existence marks the chunk as complete.
+The part in `runs` is written last, so its existence marks the parts of the other tables as complete.
 """
 
 from __future__ import annotations
@@ -20,39 +15,23 @@ from dataclasses import replace
 from pathlib import Path
 from typing import Any
 
-from analysis import sweep_files
-from analysis.measures.columns import OUTCOME, Row, Rows
+from analysis.measures.columns import Row
+from analysis.saved import parts, sweeps
+from analysis.saved.parts import STORED, Span
+from analysis.saved.sweeps import SavedSweep
 from analysis.summary.chunks import Chunk
-from analysis.sweep import STORED
-from analysis.sweep_files import Span
+from analysis.summary.summary import Summary
 from sim.errors import TraceError, UserError
 from sim.interface import Argument
 from sim.untrusted.file_kinds import ResultKind, refuse_other_results
 from sim.untrusted.files import delete, entries, lock
 
-# Rows -----------------------------------------------------------------------------------------------
-
 LOCK = ".lock"
-CRASHED = "crashed"
-"""The verdict of a run that a bug in leadersim ended. The column `error` has the traceback."""
-
-
-def crashed(seed: int, error: str, verdict: str = CRASHED) -> Rows:
-    """Return the rows of a run that ended with an exception. Pass "fail" if leadersim is not at fault."""
-    texts = {name: "" for name, kind in OUTCOME.items() if kind == "text"}
-    return {
-        "runs": [
-            {"seed": seed, **texts, "acts_alone": False, "unsafe": False, "verdict": verdict, "error": error}
-        ]
-    }
-
-
-# The directory --------------------------------------------------------------------------------------
 
 
 def encode_parts(leading: Row, chunk: Chunk) -> dict[str, bytes]:
     """Return the file of each table for a chunk, whose configuration has the columns `leading`."""
-    return {table: sweep_files.encode(table, leading, chunk) for table in STORED}
+    return {table: parts.encode(table, leading, chunk) for table in STORED}
 
 
 class SweepStore:
@@ -60,9 +39,9 @@ class SweepStore:
 
     Args:
         folder: The directory. A new sweep is started in it, or the same one is resumed.
-        identity: The code version, the arguments and the scenarios' texts.
+        sweep: The configurations, which have no runs yet.
+        identity: The code version, the arguments, and the hashes of the scenarios and of other files.
         resume: Whether the directory may hold this sweep already.
-        **described: Further keys of `sweep.json`, with which `analysis.sweep` summarises the directory.
 
     Raises:
         UserError: The directory is not writable or is locked, it holds single runs, or it holds a sweep and
@@ -70,18 +49,18 @@ class SweepStore:
             adapter.
     """
 
-    def __init__(self, folder: Path, identity: Mapping[str, Any], resume: bool, **described: Any) -> None:
+    def __init__(self, folder: Path, sweep: SavedSweep, identity: Mapping[str, Any], resume: bool) -> None:
         self.folder = folder
         self._identity = json.loads(json.dumps(identity))
         refuse_other_results(folder, ResultKind.SWEEP)
         with lock(folder / LOCK) as held:
-            self._prepare(resume, described)
+            self._prepare(sweep, resume)
             self.close = weakref.finalize(self, held.pop_all().close)  # also if the sweep never runs
 
-    def _prepare(self, resume: bool, described: dict[str, Any]) -> None:
-        description = self.folder / sweep_files.DESCRIPTION
+    def _prepare(self, sweep: SavedSweep, resume: bool) -> None:
+        description = self.folder / sweeps.DESCRIPTION
         if os.path.lexists(description):
-            _check_resumable(self.folder, sweep_files.describe(self.folder), self._identity, resume)
+            self._check_resumable(sweeps.read_description(self.folder), resume)
             finished = {span.file_name for span in self.spans()}
             # Delete parts that are incomplete or overlap others. `runs` goes first: it marks completion.
             for table in reversed(STORED):
@@ -90,21 +69,53 @@ class SweepStore:
                         delete(path)
         elif any(self.spans()):
             raise UserError(f"{self.folder}: has parts of a sweep, but no sweep.json; use another directory")
-        sweep_files.write_description(self.folder, self._identity | described)
+        if sum(span.length for span in self.spans()) < sweep.planned:
+            delete(self.folder / sweeps.CHECKS)  # those of fewer runs, if the sweep grows
+        sweeps.write_description(self.folder, sweep, self._identity)
+
+    def finish(self, summaries: Sequence[Summary]) -> None:
+        """Save the checks over all seeds, once the `summaries` of all configurations have all their runs."""
+        sweeps.write_merged_checks(self.folder, summaries)
+
+    def _check_resumable(self, saved: Mapping[str, Any], resume: bool) -> None:
+        """Raise UserError unless the sweep that is `saved` here is to be resumed, and is the same."""
+        folder = self.folder
+        if "not_resumable" in self._identity or "not_resumable" in saved:
+            raise UserError(
+                f"{folder} already holds a sweep. It cannot be resumed, because leadersim cannot tell "
+                "whether the code or the settings of a service or library have changed; use another directory"
+            )
+        if not resume:
+            resuming = Argument.RESUME.given(True)
+            raise UserError(
+                f"{folder} already holds a sweep; continue with {resuming}, or use another directory"
+            )
+        arguments = saved.get("arguments")
+        if not isinstance(arguments, dict):
+            raise UserError(
+                f"{folder}: cannot be resumed, because Sweep.save wrote it; use another directory"
+            )
+        wanted = self._identity["arguments"]["seeds"]
+        if _keeps_seeds(self.spans(), _list_seeds(arguments.get("seeds")), _list_seeds(wanted)):
+            saved = {**saved, "arguments": arguments | {"seeds": wanted}}
+        for name in dict.fromkeys([*self._identity, "files"]):
+            if saved.get(name) != self._identity.get(name):
+                difference = _describe_difference(name, saved.get(name, {}), self._identity.get(name, {}))
+                raise UserError(f"{folder}: cannot be resumed: {difference}")
 
     def spans(self) -> list[Span]:
         """Return the finished chunks in order. Of two that overlap, only one is returned."""
-        return sweep_files.disjoint(sweep_files.parts(self.folder))
+        return parts.disjoint(parts.list_finished(self.folder))
 
-    def write(self, span: Span, parts: Mapping[str, bytes]) -> None:
+    def write(self, span: Span, encoded: Mapping[str, bytes]) -> None:
         """Write the parts that `encode_parts` has returned. Raise UserError if that fails."""
         for table in STORED:
-            sweep_files.write(self.folder, table, span, parts[table])
+            parts.write(self.folder, table, span, encoded[table])
 
     def read(self, span: Span) -> Chunk:
         """Return the rows of a finished chunk from all tables."""
         try:
-            return sweep_files.read(self.folder, STORED, span)
+            return parts.read(self.folder, STORED, span)
         except TraceError as error:
             marker = self.folder / "runs" / span.file_name
             raise UserError(
@@ -126,39 +137,25 @@ def gaps(finished: Sequence[Span], wanted: Iterable[Span]) -> Iterator[Span]:
             yield replace(whole, start=start)
 
 
-def _check_resumable(
-    folder: Path, saved: Mapping[str, Any], identity: Mapping[str, Any], resume: bool
-) -> None:
-    """Raise UserError unless the sweep that is saved in a directory is to be resumed, and is the same."""
-    if "not_resumable" in identity or "not_resumable" in saved:
-        raise UserError(
-            f"{folder} already holds a sweep. It cannot be resumed, because leadersim cannot tell whether "
-            "the code or the settings of a service or library have changed; use another directory"
-        )
-    if not resume:
-        resuming = Argument.RESUME.given(True)
-        raise UserError(f"{folder} already holds a sweep; continue with {resuming}, or use another directory")
-    arguments = saved.get("arguments")
-    if isinstance(arguments, dict) and _is_continued(arguments.get("seeds"), identity["arguments"]["seeds"]):
-        saved = {**saved, "arguments": arguments | {"seeds": identity["arguments"]["seeds"]}}
-    for name, value in identity.items():
-        if saved.get(name) != value:
-            raise UserError(f"{folder}: cannot be resumed: {_difference(name, saved.get(name), value)}")
+def _keeps_seeds(finished: Sequence[Span], saved: Sequence[int], wanted: Sequence[int]) -> bool:
+    """Return whether each finished run has the same position among the `wanted` seeds as among the `saved`.
 
-
-def _is_continued(saved: object, wanted: str | list[int]) -> bool:
-    """Return whether the wanted seeds begin with the saved ones, whose positions name the parts."""
-    old, new = _list_seeds(saved), _list_seeds(wanted)
-    return 0 < len(old) <= len(new) and all(a == b for a, b in zip(old, new, strict=False))
+    So a sweep of 0..99 can grow to 0..999. If that is interrupted after seed 150, it can also end at 0..199.
+    """
+    used = max((span.stop for span in finished), default=0)
+    if used > min(len(saved), len(wanted)):
+        return False
+    return all(saved[position] == wanted[position] for position in range(used))
 
 
 def _list_seeds(written: object) -> Sequence[int]:
+    """Return the seeds in the arguments of a sweep, which are a list or a text such as "0..99"."""
     if isinstance(written, str) and (ends := re.fullmatch(r"(\d{1,20})\.\.(\d{1,20})", written, re.ASCII)):
         return range(int(ends[1]), min(int(ends[2]) + 1, int(ends[1]) + sys.maxsize))
     return written if isinstance(written, list) else ()
 
 
-def _difference(name: str, saved: Any, wanted: Any) -> str:
+def _describe_difference(name: str, saved: Any, wanted: Any) -> str:
     if isinstance(saved, dict) and isinstance(wanted, dict):
         key = next(key for key in {**wanted, **saved} if saved.get(key) != wanted.get(key))
         if name == "scenarios":
@@ -171,7 +168,7 @@ def _difference(name: str, saved: Any, wanted: Any) -> str:
         saved = saved.get(key)
         wanted = wanted.get(key)
     advice = {
-        "seeds": "; seeds can only be added at the end",
+        "seeds": "; the seeds must begin with those that are saved",
         "leadersim": "; install that version again, or use another directory",
     }
     return f"it was started with {name} = {saved}, but now has {name} = {wanted}{advice.get(name, '')}"

@@ -8,8 +8,8 @@ from typing import Any
 
 import pytest
 
+from analysis.saved.traces import FORMAT, VERSION, in_order, read
 from sim.errors import TraceError, UserError
-from sim.trace.files import FORMAT, VERSION, in_order, read
 from sim.trace.records import (
     BY_KIND,
     AnomalyDetected,

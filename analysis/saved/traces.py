@@ -17,15 +17,16 @@ from typing import BinaryIO
 
 from pydantic import ConfigDict, TypeAdapter, ValidationError, with_config
 
+from analysis.saved.migrations import DROPPED, FORMER_KINDS
+from analysis.saved.releases import describe_unreadable_format
 from sim.errors import TraceError
 from sim.trace.records import BY_KIND, Record, RunEnded, RunStarted, as_dict
 from sim.untrusted.files import open_file
 
 FORMAT = "leadersim-trace"
-VERSION = 13
-OLDEST_VERSION = 12
-FORMER_KINDS: dict[str, str | None] = {}
-"""Today's name of each kind of record that a release has saved under another, or None if it is gone."""
+VERSION = 14
+"""The format of a run's folder. Raise it whenever a saved name changes."""
+READABLE = range(12, VERSION + 1)
 _KIND = re.compile(rb'\{"kind": ?"(\w+)",')
 _CONTROL = re.compile(rb"(?<!\\)(?:\\\\)*\\u00(?:[01]|7[fF]|[89])")  # as JSON writes it
 
@@ -53,7 +54,7 @@ def read(path: Path, leave_out: Collection[str] = ()) -> list[Record]:
         leave_out: Kinds of record to skip without parsing them, such as "noted".
 
     Raises:
-        TraceError: The file is not a trace, is corrupt or truncated, or has another version.
+        TraceError: The file is not a trace, is corrupt or truncated, or has a format that is not `READABLE`.
     """
     try:
         # The lines are bytes, so that invalid UTF-8 is reported with its line number.
@@ -74,11 +75,8 @@ def _check_header(path: Path, line: bytes) -> None:
         header = None
     if not isinstance(header, dict) or header.get("format") != FORMAT:
         raise TraceError(f"{path}:1: not a leadersim trace")
-    if header.get("version") not in range(OLDEST_VERSION, VERSION + 1):
-        raise TraceError(
-            f"{path}:1: trace version {header.get('version')!r}; this leadersim reads versions "
-            f"{OLDEST_VERSION} to {VERSION}. Run the scenario again and save it"
-        )
+    if header.get("version") not in READABLE:
+        raise TraceError(f"{path}: {describe_unreadable_format(header.get('version'), READABLE)}")
 
 
 def _parse_records(path: Path, lines: Iterable[bytes], leave_out: Collection[str]) -> Iterator[Record]:
@@ -86,24 +84,36 @@ def _parse_records(path: Path, lines: Iterable[bytes], leave_out: Collection[str
         opening = _KIND.match(line)
         saved = opening[1].decode() if opening else ""
         kind = FORMER_KINDS.get(saved, saved)
-        if kind is None or kind in leave_out:
-            continue
         if opening is None or kind not in BY_KIND:
             raise TraceError(f"{path}:{number}: not a record: it does not begin with a known kind")
+        if kind in leave_out:
+            continue
         # A control character could reach a terminal or a plot. The first test only saves time.
         if rb"\u00" in line and _CONTROL.search(line):
             raise TraceError(f"{path}:{number}: not a record: found a control character")
+        fields = b"{" + line[opening.end() :]
+        if kind in DROPPED:
+            fields = _drop_fields(fields, DROPPED[kind])
         try:
-            yield _build_validator(kind).validate_json(b"{" + line[opening.end() :])
+            yield _build_validator(kind).validate_json(fields)
         except ValidationError as error:
             problem = error.errors()[0]
             place = ".".join(map(str, (kind, *problem["loc"])))
             raise TraceError(f"{path}:{number}: not a record: {place}: {problem['msg']}") from None
 
 
+def _drop_fields(fields: bytes, dropped: Collection[str]) -> bytes:
+    """Return a JSON object without some fields. Invalid JSON is left for the validator to report."""
+    try:
+        kept = {name: value for name, value in json.loads(fields).items() if name not in dropped}
+    except (ValueError, RecursionError):
+        return fields
+    return _encode(kept).encode()
+
+
 @cache
 def _build_validator(kind: str) -> TypeAdapter[Record]:
-    make_strict = with_config(ConfigDict(strict=True, extra="ignore"))
+    make_strict = with_config(ConfigDict(strict=True, extra="forbid"))
     return TypeAdapter(make_strict(BY_KIND[kind]))
 
 

@@ -1,0 +1,24 @@
+"""Paths as saved results have them. A result is passed on, so it must not show its author's folders."""
+
+from __future__ import annotations
+
+from collections.abc import Iterable
+from pathlib import Path
+
+from sim.shell import path_argument
+
+
+def make_portable(path: str) -> str:
+    """Return a path relative to the working directory or, if it lies elsewhere, only the name of its file."""
+    given = Path(path)
+    if not given.is_absolute():
+        return path
+    is_below = given.is_relative_to(Path.cwd())
+    return path_argument(given.relative_to(Path.cwd()).as_posix() if is_below else given.name)
+
+
+def replace_paths(text: str, paths: Iterable[str]) -> str:
+    """Return a text in which each of these paths is made portable."""
+    for path in sorted(paths, key=len, reverse=True):  # one may be the beginning of another
+        text = text.replace(path, make_portable(path))
+    return text

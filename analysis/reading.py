@@ -1,0 +1,34 @@
+"""The `Result` or the `Sweep` that a path holds. `analysis.saved` reads the files."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from pathlib import Path
+
+from analysis.gathering import gather
+from analysis.result import Result
+from analysis.saved import runs, sweeps
+from analysis.saved.parts import STORED
+from analysis.sweep import Sweep
+from sim.untrusted.file_kinds import run_folders
+
+
+def read(path: Path, leave_out: Collection[str] = ()) -> Result | Sweep:
+    """Load one run, a directory of runs, or a sweep. `leave_out` names kinds of trace events to skip."""
+    if sweeps.is_sweep(path):
+        return read_sweep(path)
+    folders = run_folders(path)
+    if folders:
+        return gather([read_run(folder, leave_out) for folder in folders])
+    return read_run(path, leave_out)
+
+
+def read_run(path: Path, leave_out: Collection[str] = ()) -> Result:
+    """Load one run from its directory or its trace file."""
+    return Result._restore(runs.read(path, leave_out))
+
+
+def read_sweep(folder: Path, tables: Collection[str] = STORED) -> Sweep:
+    """Load these tables of a sweep."""
+    saved = sweeps.read(folder, tables)
+    return Sweep(list(saved.scenarios), saved.planned, saved.scenarios, notices=saved.notices)

@@ -1,0 +1,279 @@
+"""The folder of one run: its trace, `result.json` with its rows, and the messages that its page shows."""
+
+from __future__ import annotations
+
+import json
+import os
+from collections.abc import Collection, Mapping, Sequence
+from dataclasses import asdict, dataclass, field, replace
+from functools import cache
+from math import inf
+from operator import attrgetter
+from pathlib import Path
+from typing import Any, get_args
+
+from pydantic import TypeAdapter
+
+from analysis.checks import VERDICTS, check_run
+from analysis.measures.columns import Row, Rows, stored_columns
+from analysis.measures.metrics import METRICS, Metrics
+from analysis.render import Finding
+from analysis.replay_command import ReplayCommand, read_command
+from analysis.saved import migrations, traces
+from analysis.saved.releases import describe_unreadable_format, installed_version, read_release
+from analysis.saved.runs_without_rows import rebuild_rows
+from analysis.saved.scenarios import read_values
+from analysis.summary.rows import checks_in, findings_in, rows_of
+from analysis.summary.runs import TABLES as SUMMARY_TABLES
+from sim.errors import TraceError, one_line
+from sim.trace.client_stats import Costs, OperationTally
+from sim.trace.expectation import Expectation
+from sim.trace.records import (
+    Message,
+    Operation,
+    ReadyToServe,
+    Record,
+    RunStarted,
+    TraceEvent,
+    WriteReachedStore,
+    get_start,
+)
+from sim.trace.run_data import Run
+from sim.untrusted.file_kinds import TRACE_FILE, FileKind, ResultKind, mismatch, refuse_other_results
+from sim.untrusted.files import open_file, write_together
+
+RESULT = "result.json"
+CLOSE_UP = "close-up.json"
+TABLES = (*SUMMARY_TABLES, "split_brain", "leaderships", "timeline", "anomalies")
+"""The tables that `RESULT` has besides `runs`. The others only list the events of the trace."""
+_ALWAYS_RECORDED = frozenset(get_args(TraceEvent))
+_TYPES: dict[str, Any] = {
+    "text": str, "bool": bool, "int": int, "seed": int, "float": int | float, "time": int | float,
+    "texts": tuple[str, ...], "ints": tuple[int, ...],
+}  # fmt: skip
+
+
+@dataclass(frozen=True)
+class SavedRun:
+    """What the folder of a run holds. A trace without its `RESULT` gives only the `run`.
+
+    Attributes:
+        run: The trace and the totals.
+        rows: What was measured and decided: the row of `runs`, and the rows of `TABLES`.
+        release: The version of leadersim that did so, or "" if it is the installed one.
+        values: The keys and values of the scenario.
+        preconditions: As in `Result`.
+        expect: As in `Result`.
+        notices: As in `Result`.
+        command: The command that repeats the run.
+        close_up: As in `Result`, or None if it is to be computed from the trace.
+    """
+
+    run: Run
+    rows: Rows = field(default_factory=dict)
+    release: str = ""
+    values: Mapping[str, object] = field(default_factory=dict)
+    preconditions: Sequence[Expectation] = ()
+    expect: Sequence[Expectation] | None = None
+    notices: Sequence[Finding] = ()
+    command: ReplayCommand | None = None
+    close_up: dict[str, Any] | None = None
+
+
+def write(folder: Path, saved: SavedRun, printed: Mapping[str, Any]) -> None:
+    """Save a run in a folder, or raise UserError. `RESULT` also gets what `--json` has `printed`."""
+    refuse_other_results(folder, ResultKind.RUN)
+    run = saved.run
+    result = {
+        "version": traces.VERSION,
+        "leadersim": saved.release or installed_version(),
+        **printed,
+        "replay": saved.command.as_dict() if saved.command else None,
+        "values": saved.values,
+        "level": run.level,
+        "drawn": run.drawn,
+        "preconditions": _write_expectations(saved.preconditions),
+        "expect": _write_expectations(saved.expect),
+        "notices": [finding.as_dict() for finding in saved.notices],
+        "sums": {
+            "tally": run.tally.as_dict(),
+            "costs": asdict(run.costs),
+            "writes_accepted": run.writes_accepted,
+        },
+        "rows": saved.rows,
+    }
+    result_json = json.dumps(result, indent=2, allow_nan=False) + "\n"
+    close_up_json = json.dumps(saved.close_up, default=str) + "\n"
+    # Otherwise a full disk could leave this result beside the trace of an earlier run.
+    write_together(
+        {
+            folder / RESULT: lambda file: file.write(result_json.encode()),
+            folder / CLOSE_UP: lambda file: file.write(close_up_json.encode()),
+            folder / TRACE_FILE: lambda file: traces.write_jsonl(file, [*run.records, *run.details]),
+        }
+    )
+
+
+def read(path: Path, leave_out: Collection[str] = ()) -> SavedRun:
+    """Load a run from its folder or its trace file, or raise TraceError."""
+    if wrong := mismatch(path, FileKind.RESULT):
+        raise TraceError(f"{path}: {wrong}")
+    file = path / TRACE_FILE if path.is_dir() else path
+    if not os.path.lexists(file):
+        raise TraceError(f"{path}: neither a trace file nor a directory with {TRACE_FILE}")
+    trace = traces.read(file, leave_out)
+    if type(trace[0]) is not RunStarted:
+        raise TraceError(f"{file}: the first record is not run_started")
+    records: list[Record] = []
+    details: list[Record] = []
+    for record in trace:
+        (records if _is_always_recorded(record) else details).append(record)
+
+    saved = _read_result(file.with_name(RESULT), records, details)
+    match _read_json(file.with_name(CLOSE_UP)):
+        case dict({"excerpts": [] | [[int(), list()]], "animation": dict()}) as close_up:
+            if not any(type(record) is Message for record in details):  # a full trace has more than the file
+                return replace(saved, close_up=close_up)
+    return saved
+
+
+def _is_always_recorded(record: Record) -> bool:
+    if type(record) is WriteReachedStore:
+        return not record.accepted or record.is_outdated
+    return type(record) in _ALWAYS_RECORDED
+
+
+def _read_result(path: Path, records: list[Record], details: list[Record]) -> SavedRun:
+    """Return a run with all that `RESULT` says about it, unless that is missing or belongs to another run."""
+    result = _read_json(path)
+    start = get_start(records)
+    same = {"scenario": start.scenario, "protocol": start.protocol, "seed": start.seed}
+    if not isinstance(result, dict) or not same.items() <= result.items():
+        return SavedRun(_add_totals(records, details))
+    if "version" in result and result["version"] not in traces.READABLE:
+        raise TraceError(f"{path}: {describe_unreadable_format(result['version'], traces.READABLE)}")
+    try:
+        sums = result["sums"]
+        run = Run(
+            records,
+            details,
+            OperationTally.from_dict(sums["tally"]),
+            Costs(**sums["costs"]),
+            int(sums["writes_accepted"]),
+            **{name: result[name] for name in ("digest", "level", "drawn")},
+        )
+        preconditions = _read_expectations(result["preconditions"]) or ()
+        expect = _read_expectations(result["expect"])
+        if "version" in result:
+            rows = result["rows"]
+        else:
+            metrics = Metrics(run)
+            measured = rows_of(metrics, check_run(metrics, preconditions, expect), METRICS, TABLES)
+            rows = rebuild_rows(result, measured, expect or ())
+        return SavedRun(
+            run,
+            _read_rows(rows),
+            read_release(result["leadersim"]),
+            read_values(result["values"]),
+            preconditions,
+            expect,
+            [*map(migrations.read_notice, result["notices"])],
+            read_command(result["replay"]),
+        )
+    except (LookupError, TypeError, ValueError, AttributeError, RecursionError, TraceError) as error:
+        raise TraceError(f"{path}: not the result of a run: {one_line(error)}") from error
+
+
+def _read_rows(saved: Mapping[str, Any]) -> Rows:
+    """Return saved rows in today's form. Raise ValueError, LookupError or TraceError if they are damaged."""
+    rows = {}
+    for table in ("runs", *TABLES):
+        rows[table] = [_read_row(table, row) for row in saved[table]]
+    (run,) = rows["runs"]
+    for column, upgrade in migrations.UPGRADES.items():
+        run[column] = upgrade(run[column])
+    if run["verdict"] not in VERDICTS:
+        raise ValueError("unknown verdict")
+    checks_in(run)
+    findings_in(run)
+    return rows
+
+
+def _read_row(table: str, saved: Mapping[str, object]) -> Row:
+    """Return a row without the columns that are gone. Raise ValueError if a value has the wrong type."""
+    row = {}
+    for name, kind in stored_columns(table).items():
+        if name in saved:
+            row[name] = _build_validator(kind).validate_python(saved[name])
+    return row
+
+
+@cache
+def _build_validator(kind: str) -> TypeAdapter[object]:
+    return TypeAdapter(_TYPES[kind] | None)
+
+
+def _read_json(path: Path) -> object:
+    """Return the contents of a JSON file, or {} if it is missing."""
+    try:
+        with open_file(path) as file:
+            return json.load(file)
+    except FileNotFoundError:
+        return {}
+    except OSError as error:
+        raise TraceError(f"cannot read {path}: {error.strerror}") from error
+    except (ValueError, RecursionError) as error:
+        raise TraceError(f"{path}: not the result of a run: {error}") from error
+
+
+def _write_expectations(expectations: Sequence[Expectation] | None) -> list[dict[str, Any]] | None:
+    if expectations is None:
+        return None
+    return [asdict(expectation) for expectation in expectations]
+
+
+def _read_expectations(saved: Sequence[dict[str, Any]] | None) -> list[Expectation] | None:
+    if saved is None:
+        return None
+    return [Expectation(**fields) for fields in saved]
+
+
+# A trace without its result -----------------------------------------------------------------------
+
+
+def _add_totals(records: list[Record], details: list[Record]) -> Run:
+    """Return a run with the totals that its trace shows. Client commands need the level `summary`."""
+    duration_ns = get_start(records).duration_ns
+    writes = (record for record in (*records, *details) if type(record) is WriteReachedStore)
+    accepted = sum(write.accepted and 0 <= write.at_ns <= duration_ns for write in writes)
+    return Run(
+        records, details, _tally_operations(records, details), Costs(), accepted, level=_level(details)
+    )
+
+
+def _level(details: Sequence[Record]) -> str:
+    kinds = {type(record) for record in details} - {WriteReachedStore, Operation}
+    if kinds:
+        return "full"
+    return "summary" if details else "digest"
+
+
+def _tally_operations(records: Sequence[Record], details: Sequence[Record]) -> OperationTally:
+    """Compute the totals over the client commands in a trace, as the run itself would."""
+    start = get_start(records)
+    first_ns = next((r.at_ns for r in records if type(r) is ReadyToServe), inf)
+    tally = OperationTally(
+        start.client_timeout_ns,
+        from_ns=first_ns,
+        until_ns=start.duration_ns,
+        has_warm_up=start.warm_up_ns > 0,
+    )
+    operations = sorted((r for r in details if type(r) is Operation), key=attrgetter("at_ns"))
+    for operation in operations:
+        is_read = operation.command[:1] == ("get",)
+        tally.on_invoked(operation.at_ns, is_read)
+        tally.count_attempts(operation.at_ns, operation.attempts)
+        if not operation.is_pending:
+            tally.on_completed(operation.at_ns, operation.completed_at_ns, operation.outcome, is_read)
+    tally.finish(records[-1].at_ns)
+    return tally
