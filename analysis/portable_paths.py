@@ -2,8 +2,9 @@
 
 from __future__ import annotations
 
-from collections.abc import Iterable
+from collections.abc import Collection, Mapping
 from pathlib import Path
+from typing import Any
 
 from sim.shell import path_argument
 
@@ -17,8 +18,13 @@ def make_portable(path: str) -> str:
     return path_argument(given.relative_to(Path.cwd()).as_posix() if is_below else given.name)
 
 
-def replace_paths(text: str, paths: Iterable[str]) -> str:
-    """Return a text in which each of these paths is made portable."""
-    for path in sorted(paths, key=len, reverse=True):  # one may be the beginning of another
-        text = text.replace(path, make_portable(path))
-    return text
+def replace_paths(value: Any, paths: Collection[str]) -> Any:
+    """Return a text, or JSON values, in which each of these paths is made portable."""
+    if isinstance(value, Mapping):
+        return {key: replace_paths(part, paths) for key, part in value.items()}
+    if isinstance(value, list | tuple):
+        return [replace_paths(part, paths) for part in value]
+    if isinstance(value, str):
+        for path in sorted(paths, key=len, reverse=True):  # one may be the beginning of another
+            value = value.replace(path, make_portable(path))
+    return value

@@ -5,7 +5,6 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
-from analysis.portable_paths import make_portable, replace_paths
 from sim.shell import BLANK, find_modules, path_argument, quoted, split_words
 
 
@@ -21,7 +20,7 @@ class ReplayCommand:
         protocol: The value of `--protocol`, or "".
         overrides: The values of `--set`.
         trust: Whether the command needs `--trust`.
-        files: The paths that the overrides may name. A saved result has no absolute path.
+        files: The paths of the scenario and its data files, which a saved result makes portable.
     """
 
     source: str
@@ -59,11 +58,7 @@ class ReplayCommand:
 
     def as_dict(self) -> dict[str, object]:
         """Return what a saved result stores. Only the user may decide to trust a scenario, and no file."""
-        return {
-            "source": make_portable(self.source),
-            "protocol": self.protocol,
-            "overrides": [replace_paths(override, self.files) for override in self.overrides],
-        }
+        return {"source": self.source, "protocol": self.protocol, "overrides": list(self.overrides)}
 
 
 def read_command(saved: object) -> ReplayCommand | None:

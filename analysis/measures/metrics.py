@@ -642,6 +642,7 @@ class Metrics(Mapping[str, Value]):
     def __init__(self, run: Run) -> None:
         self.facts = Facts(run)
         self._observed: dict[str, Observed | None] = {}
+        self._saved: Mapping[str, Value] = {}  # the row of `runs`, if the run was read from files
 
     def __getitem__(self, name: str) -> Value:
         observed = self.observe(name)
@@ -658,20 +659,27 @@ class Metrics(Mapping[str, Value]):
             name: The name of a metric.
         """
         if name not in self._observed:
-            declared = METRICS.get(name)
-            value = declared.compute(self.facts) if declared else self._count_violations(name)
-            self._observed[name] = value if value is None or isinstance(value, Observed) else Observed(value)
+            is_saved = bool(self._saved) and name in METRICS
+            self._observed[name] = self._read_saved(name) if is_saved else self._measure(name)
         return self._observed[name]
 
-    def _restore(self, row: Mapping[str, Value]) -> None:
-        """Take the values from a saved row of `runs`. A metric that it lacks was not measured."""
-        for name in METRICS:
-            value = row.get(name)
-            bound = row.get(f"{name}_at_least")
-            if bound is not None:
-                self._observed[name] = Observed(bound, censored=True)
-            else:
-                self._observed[name] = None if value is None else Observed(value)
+    def _measure(self, name: str) -> Observed | None:
+        declared = METRICS.get(name)
+        value = declared.compute(self.facts) if declared else self._count_violations(name)
+        return value if value is None or isinstance(value, Observed) else Observed(value)
+
+    def _read_saved(self, name: str) -> Observed | None:
+        """Return a metric as it was saved. One that was added since then was not measured."""
+        bound = self._saved.get(f"{name}_at_least")
+        if bound is not None:
+            return Observed(bound, censored=True)
+        value = self._saved.get(name)
+        if value is None:
+            return None
+        # A detailed total has no column that says whether it was still growing.
+        if METRICS[name].keeps_value and not METRICS[name].censored:
+            return Observed(value, censored=self._measure(name) == Observed(value, censored=True))
+        return Observed(value)
 
     def __repr__(self) -> str:
         """Return the main metrics that the run measured, one per line."""

@@ -12,11 +12,12 @@ from operator import attrgetter
 from pathlib import Path
 from typing import Any, get_args
 
-from pydantic import TypeAdapter
+from pydantic import TypeAdapter, ValidationError
 
 from analysis.checks import VERDICTS, check_run
 from analysis.measures.columns import Row, Rows, stored_columns
 from analysis.measures.metrics import METRICS, Metrics
+from analysis.portable_paths import replace_paths
 from analysis.render import Finding
 from analysis.replay_command import ReplayCommand, read_command
 from analysis.saved import migrations, traces
@@ -25,7 +26,7 @@ from analysis.saved.runs_without_rows import rebuild_rows
 from analysis.saved.scenarios import read_values
 from analysis.summary.rows import checks_in, findings_in, rows_of
 from analysis.summary.runs import TABLES as SUMMARY_TABLES
-from sim.errors import TraceError, one_line
+from sim.errors import TraceError
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Expectation
 from sim.trace.records import (
@@ -89,7 +90,6 @@ def write(folder: Path, saved: SavedRun, printed: Mapping[str, Any]) -> None:
         "leadersim": saved.release or installed_version(),
         **printed,
         "replay": saved.command.as_dict() if saved.command else None,
-        "values": saved.values,
         "level": run.level,
         "drawn": run.drawn,
         "preconditions": _write_expectations(saved.preconditions),
@@ -100,8 +100,9 @@ def write(folder: Path, saved: SavedRun, printed: Mapping[str, Any]) -> None:
             "costs": asdict(run.costs),
             "writes_accepted": run.writes_accepted,
         },
-        "rows": saved.rows,
     }
+    result = replace_paths(result, saved.command.files if saved.command else ())
+    result |= {"values": saved.values, "rows": saved.rows}
     result_json = json.dumps(result, indent=2, allow_nan=False) + "\n"
     close_up_json = json.dumps(saved.close_up, default=str) + "\n"
     # Otherwise a full disk could leave this result beside the trace of an earlier run.
@@ -181,7 +182,7 @@ def _read_result(path: Path, records: list[Record], details: list[Record]) -> Sa
             read_command(result["replay"]),
         )
     except (LookupError, TypeError, ValueError, AttributeError, RecursionError, TraceError) as error:
-        raise TraceError(f"{path}: not the result of a run: {one_line(error)}") from error
+        raise TraceError(f"{path}: not the result of a run: {error!r}") from error
 
 
 def _read_rows(saved: Mapping[str, Any]) -> Rows:
@@ -201,10 +202,14 @@ def _read_rows(saved: Mapping[str, Any]) -> Rows:
 
 def _read_row(table: str, saved: Mapping[str, object]) -> Row:
     """Return a row without the columns that are gone. Raise ValueError if a value has the wrong type."""
+    kinds = stored_columns(table)
     row = {}
-    for name, kind in stored_columns(table).items():
-        if name in saved:
-            row[name] = _build_validator(kind).validate_python(saved[name])
+    for name, value in saved.items():
+        if name in kinds:
+            try:
+                row[name] = _build_validator(kinds[name]).validate_python(value)
+            except ValidationError:
+                raise ValueError(f"invalid {name} in the rows of {table}") from None
     return row
 
 

@@ -78,15 +78,16 @@ def _find_lower_bounds(saved: Mapping[str, Any], today: Row) -> Row:
 
 def _pair_checks(rows: Sequence[Row], today: Sequence[CheckResult]) -> list[tuple[Row, CheckResult | None]]:
     """Return each saved row of `checks` with today's check on its subject, if there still is one."""
-    unpaired = list(today)
-    pairs = []
-    for row in rows:
-        subject = row["name"], row["limit"], row["kind"]
-        current = next((check for check in unpaired if check.subject == subject), None)
-        if current is not None:
-            unpaired.remove(current)
-        pairs.append((row, current))
-    return pairs
+    unpaired = list(rows)
+    pairs: list[tuple[Row, CheckResult | None]] = []
+    for current in today:  # in the order of a run's checks, whereas the rows begin with the worst
+        row = next(
+            (row for row in unpaired if (row["name"], row["limit"], row["kind"]) == current.subject), None
+        )
+        if row is not None:
+            unpaired.remove(row)
+            pairs.append((row, current))
+    return pairs + [(row, None) for row in unpaired]
 
 
 def _restore_check(

@@ -12,6 +12,7 @@ from pathlib import Path
 from typing import Any
 
 from analysis.measures.metrics import METRICS
+from analysis.portable_paths import replace_paths
 from analysis.render import Finding
 from analysis.replay_command import read_command
 from analysis.saved import migrations, parts
@@ -128,6 +129,7 @@ def write_description(folder: Path, sweep: SavedSweep, identity: Mapping[str, An
 
 
 def _describe_configuration(summary: Summary, values: Mapping[str, Any]) -> dict[str, Any]:
+    files = summary.command.files if summary.command else ()
     return {
         "scenario": summary.scenario,
         "protocol": summary.protocol,
@@ -137,8 +139,8 @@ def _describe_configuration(summary: Summary, values: Mapping[str, Any]) -> dict
         "numbers": summary.numbers,
         "planned": summary.planned_runs,
         "expect": [asdict(condition) for condition in summary.expect],
-        "notices": [finding.as_dict() for finding in summary.notices],
-        "replay": summary.command.as_dict() if summary.command else None,
+        "notices": [replace_paths(finding.as_dict(), files) for finding in summary.notices],
+        "replay": replace_paths(summary.command.as_dict(), files) if summary.command else None,
         "values": values,
     }
 

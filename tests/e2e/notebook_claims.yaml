@@ -60,6 +60,8 @@
   5 ms is enough to prevent most of that: means.simulated.iloc[1] < means.simulated.iloc[0] / 2
   the means are within a quarter of the paper's: (means.simulated / means.paper - 1).iloc[2:].abs().lt(0.25).all()
   40 runs give only a rough mean: (2 * means.standard_error / means.simulated).iloc[:2].gt(0.15).all()
+  adds 3 ms to the election time: slowdown.loc["election_time"].between(2.5, 3.5).all()
+  differ from each other by far more: both.runs.election_time.std() > 0.03
 
 4-split-brain:
   for almost 3 s after it was replaced: all(2.5 < each.metrics["stale_leader_time"] < 3 for each in (log, store))

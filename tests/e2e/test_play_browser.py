@@ -15,6 +15,7 @@ from leadersim._run.loading import loads
 from sim.scenario import find
 from tests.e2e.browsing import Page
 from tests.e2e.playing import TOKEN, Play, serving
+from tests.support.saved_samples import RELEASES
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 
@@ -314,6 +315,16 @@ def test_the_copied_file_and_link_are_the_run_on_screen(browser: Any, server: Pl
     other.goto(copied["Copy link"])
     other.locator(f"main[data-digest='{digest}']").wait_for()
     assert opened.complaints == []
+
+
+@pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
+def test_a_link_of_an_earlier_release_gives_its_run(browser: Any, server: PlayServer, release: Path) -> None:
+    link = (release / "play-link.txt").read_text().split()[0]
+    crash = {"faults": [{"at": "5s", "crash": "leader", "for": "8s"}]}
+
+    opened = Play(browser, server, link.partition("#")[2])
+
+    assert opened.shown() == run("free-play", seed=7, overrides=crash).digest
 
 
 def test_a_message_leads_to_its_cause(browser: Any, server: PlayServer) -> None:

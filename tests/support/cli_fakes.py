@@ -52,6 +52,7 @@ class FakeScenario:
     protocol: FakeProtocol = field(default_factory=FakeProtocol)
     needs_trust: bool = False
     _file: File | None = None
+    _data_files: tuple[()] = ()
     written: dict[str, Any] = field(default_factory=dict)
     workload: None = None
     notices: tuple[str, ...] = ()

@@ -25,7 +25,7 @@ STABLE = {
     "Result": "status ok verdict findings checks metrics scenario seed digest as_dict write timeline events "
     "name protocol leader_changes leaderships outages split_brain measurements anomalies messages operations",
     "Sweep": "status ok findings checks runs configurations leader_changes outages split_brain result plot "
-    "scenarios table as_dict save",
+    "scenarios table difference as_dict save",
     "Explanation": "status ok incident faults mitigations",
     "FuzzResult": "status ok findings stats scenario file",
     "Replay": "status ok findings",

@@ -224,6 +224,7 @@ CORRUPTIONS = {
         b'{"kind":"election_assessed","at_ns":1,"blocked":"x","explanation":""}',
         "election_assessed.blocked: ",
     ),
+    "a field too many": (b'{"kind":"run_ended","at_ns":1,"reason":"x","so":1}', "run_ended.so: "),
 }
 
 
@@ -253,11 +254,9 @@ def test_a_corrupt_line_is_named(written: Path, corruption: str) -> None:
         (b"PK\x03\x04\xff\xff\n", ":1: not a leadersim trace"),
         (b"[]\n", ":1: not a leadersim trace"),
         (b'{"kind":"run_started"}\n', ":1: not a leadersim trace"),
-        (
-            b'{"format":"leadersim-trace","version":1}\n',
-            ":1: trace version 1; this leadersim reads versions 12 to 13. Run the",
-        ),
-        (b'{"format":"leadersim-trace"}\n', ":1: trace version None; this leadersim reads versions 12 to 13"),
+        (b'{"format":"leadersim-trace","version":11}\n', ": saved by a leadersim before 7.0 (format 11)"),
+        (b'{"format":"leadersim-trace","version":999}\n', ": saved by a newer leadersim (format 999)"),
+        (b'{"format":"leadersim-trace"}\n', ": damaged: the number of its format is missing"),
     ],
 )
 def test_a_file_that_is_no_trace_or_newer_is_refused(tmp_path: Path, content: bytes, message: str) -> None:
