@@ -155,5 +155,8 @@ def _upgrade_column(loaded: pa.Table, field: pa.Field) -> pa.Array | pa.ChunkedA
         return pa.nulls(loaded.num_rows, field.type)
     column = loaded[field.name]
     if upgrade := migrations.UPGRADES.get(field.name):
-        return pa.array([cell and upgrade(cell) for cell in column.to_pylist()], field.type)
+        cells = column.to_pylist()
+        upgraded = [cell and upgrade(cell) for cell in cells]
+        if upgraded != cells:  # Arrow imports pandas to build an array, which takes 40 MB
+            return pa.array(upgraded, field.type)
     return column

@@ -75,9 +75,16 @@ def rows_of(
 
 
 def write_checks(checks: Iterable[CheckResult]) -> str:
-    """Return checks as they are saved: as JSON objects, without the fields that are empty by default."""
-    kept = ("observed", "fields", "seed", "runs")
-    return json.dumps([{k: v for k, v in check._asdict().items() if v or k in kept} for check in checks])
+    """Return checks as they are saved: as JSON objects, without the fields that have their default."""
+    return json.dumps([_omit_defaults(check) for check in checks])
+
+
+def _omit_defaults(check: CheckResult) -> Row:
+    fields = check._asdict()
+    for name, default in CheckResult._field_defaults.items():
+        if fields[name] == default and name != "fix":  # pydantic would copy that default for every check
+            del fields[name]
+    return fields
 
 
 def _describe_longest_election(facts: Facts) -> Row:
