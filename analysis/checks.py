@@ -525,7 +525,7 @@ def merge_checks(of_runs: Sequence[CheckResult]) -> CheckResult:
     if any(check.outcome == "ok" for check in of_runs):
         counting = [check for check in of_runs if check.outcome == "ok" or not check.one_seed_suffices]
 
-    worst = min(counting, key=_rank)
+    worst = min(counting, key=rank_check)
     runs = 0
     fixes = []
     for check in counting:
@@ -564,7 +564,7 @@ def condense_checks(of_runs: list[CheckResult]) -> list[CheckResult]:
     return [merge_checks(alike) for alike in by_outcome.values()]
 
 
-def _rank(check: CheckResult) -> tuple[int, bool, float]:
+def rank_check(check: CheckResult) -> tuple[int, bool, float]:
     """Return a key by which the worst run comes first."""
     value = check.observed or 0
     if not check.is_minimum:

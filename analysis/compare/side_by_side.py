@@ -15,25 +15,27 @@ _CAUSES = ("protocol", "exception", "message", "reason", "expected", "properties
 
 
 def merge_findings(
-    names: Mapping[Summary, str], describe: Callable[[Sequence[Summary]], str]
+    names: Mapping[Summary, str], describe: Callable[[Sequence[Summary]], str], worst: Summary | None = None
 ) -> list[Finding]:
     """Return each finding of any configuration once, with the figures of the one in which it is worst.
 
     Args:
         names: The configurations, each with what distinguishes it from the others.
         describe: Puts several configurations into few words.
+        worst: The configuration with the worst run. Its main finding is shown with its own figures.
     """
     owned = [(summary, finding) for summary in names for finding in summary.findings]
+    deciding = worst, worst.main_finding if worst else None
     found = []
     for alike in group_by(owned, lambda pair: _subject(pair[1])).values():
         # Of equally bad ones the last is taken, since values are usually listed from the mildest on.
-        source, worst = max(reversed(alike), key=lambda pair: _size(pair[1]))
+        source, shown = max(reversed(alike), key=lambda pair: (pair == deciding, _size(pair[1])))
         owners = list(dict.fromkeys(summary for summary, _ in alike))
         short_place = describe(owners)
-        if len(owners) > 1 and any(finding.fields != worst.fields for _, finding in alike):
+        if len(owners) > 1 and any(finding.fields != shown.fields for _, finding in alike):
             short_place += f" (shown for {names[source]})"
         place = ", ".join(names[summary] for summary in owners)
-        found.append(replace(worst, place=place, short_place=short_place))
+        found.append(replace(shown, place=place, short_place=short_place))
     return by_severity(found)
 
 

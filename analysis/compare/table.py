@@ -120,6 +120,7 @@ def choose_quantities(summaries: Sequence[Summary]) -> list[Quantity]:
     quantities += _choose_availability(summaries)
     quantities += _choose_problems(summaries)
     quantities += _choose_secondary(summaries)
+    quantities = _keep_limited(quantities, summaries)
     quantities += _choose_expectations(summaries)
     return quantities
 
@@ -217,7 +218,11 @@ def _choose_election_time(summaries: Sequence[Summary]) -> Iterator[Quantity]:
     worst = _column(f"worst {name}", _Importance.WORST_ELECTION, (name, "worst"))
     yield Quantity("election_time.max", worst, partial(_format_percentile, "election_time", "max"))
     if any(0 < summary.runs_with_election_time < summary.runs for summary in summaries):
-        runs = _column("runs with an election", _Importance.FURTHER_PROBLEM, (name, "runs"))
+        # If no run has several elections, this column stands in for the elections per run.
+        is_needed = _differ_in_elections(summaries) and not any(map(has_several_elections, summaries))
+        runs = _column(
+            "runs with an election", None if is_needed else _Importance.FURTHER_PROBLEM, (name, "runs")
+        )
         yield Quantity("election_time.runs", runs, _format_runs_with_election)
 
 
@@ -340,15 +345,16 @@ def _choose_secondary(summaries: Sequence[Summary]) -> Iterator[Quantity]:
         yield Quantity(metric, column, partial(_format_percentile, metric, "p50"))
 
     # A short timeout has the best availability even while it deposes leaders that were merely slow.
-    counts = set(map(_format_leader_changes, summaries)) - {"-"}
-    if len(counts) > 1 and any(map(has_several_elections, summaries)):
-        yield Quantity(
-            "leader_changes", _column("elections per run", _Importance.SECONDARY), _format_leader_changes
-        )
+    if _differ_in_elections(summaries) and any(map(has_several_elections, summaries)):
+        yield Quantity("leader_changes", _column("elections per run"), _format_leader_changes)
     for metric in list_labelled():
         if any(summary.values(metric) for summary in summaries):
             column = _column(f"mean {METRICS[metric].label}", _Importance.SECONDARY)
             yield Quantity(metric, column, partial(format_mean, metric))
+
+
+def _differ_in_elections(summaries: Sequence[Summary]) -> bool:
+    return len(set(map(_format_leader_changes, summaries)) - {"-"}) > 1
 
 
 def _format_leader_changes(summary: Summary) -> str:
@@ -357,6 +363,31 @@ def _format_leader_changes(summary: Summary) -> str:
         return "-"
     mean = fmean(counts)
     return f"{mean:.2g}" if mean < 10 else f"{mean:,.0f}"
+
+
+def _keep_limited(quantities: Sequence[Quantity], summaries: Sequence[Summary]) -> list[Quantity]:
+    """Return the columns with one for each metric that the user has limited, which no terminal leaves out.
+
+    A limit holds for each run, so the worst run's column is kept if there is one. A metric that is 0 in every
+    run, or has no value, needs no column.
+    """
+    by_key = {quantity.key: quantity for quantity in quantities}
+    limited = [check.name for summary in summaries for check in summary.limits if check.name in METRICS]
+    for metric in dict.fromkeys(limited):
+        own = by_key.get(f"{metric}.max") or by_key.get(f"{metric}.p50") or by_key.get(metric)
+        if own is not None:
+            by_key[own.key] = own._replace(column=replace(own.column, importance=None))
+        elif any(summary.runs_with(metric) for summary in summaries):
+            words = metric.replace("_", " ")
+            column = _column(f"worst {words}" if _has_several_runs(summaries) else words)
+            by_key[f"{metric}.worst"] = Quantity(f"{metric}.worst", column, partial(_format_observed, metric))
+    return list(by_key.values())
+
+
+def _format_observed(metric: str, summary: Summary) -> str:
+    """Return the value by which a limit was judged."""
+    check = next((check for check in summary.limits if check.name == metric), None)  # the worst is first
+    return "-" if check is None else format_worst(check)
 
 
 def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
@@ -375,9 +406,7 @@ def _choose_expectations(summaries: Sequence[Summary]) -> Iterator[Quantity]:
             has_own_column = name in ANOMALY_CODES and limits == "0"
             is_shown = outcomes != {"ok"} and not has_own_column
         if is_shown:
-            importance = None if "failed" in outcomes else _Importance.SECONDARY
-            column = Column(title, "number", importance=importance)
-            yield Quantity(f"expect.{name}", column, partial(_format_expectation, name))
+            yield Quantity(f"expect.{name}", Column(title, "number"), partial(_format_expectation, name))
 
 
 def _format_expectation(name: str, summary: Summary) -> str:

@@ -2,10 +2,11 @@
 
 from __future__ import annotations
 
+from collections.abc import Sequence
 from statistics import fmean
 from typing import NamedTuple
 
-from analysis.confidence import Estimate, proportion
+from analysis.confidence import Estimate, mean, proportion
 from analysis.formatting import format_time_share
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.measures.distribution import Distribution, Observed, format_observed
@@ -23,9 +24,9 @@ class Spread(NamedTuple):
     interval: tuple[float, float] | None = None  # of 95% confidence, if there are enough runs
 
 
-def election_time(runs: Runs) -> Spread | None:
-    """Return the median election time with its confidence interval, or None if no leader was replaced."""
-    return _find_median(runs.distribution("election_time"))
+def median_time(runs: Runs, metric: str) -> Spread | None:
+    """Return the median of one of `TIMES` with its confidence interval, or None if no run has it."""
+    return _find_median(runs.distribution(metric))
 
 
 def is_election_blocked(runs: Runs) -> bool:
@@ -54,14 +55,19 @@ def _find_median(times: Distribution) -> Spread | None:
 
 
 def per_run(runs: Runs, metric: str) -> Spread | None:
-    """Return the mean of a total per run, or None if no run measured it."""
-    values = runs.values(metric).values()
-    is_censored = bool(runs.lower_bounds(metric))
+    """Return the mean of a column of the runs, or None if no run measured it. Lower bounds count too."""
+    lower_bounds = runs.lower_bounds(metric)
+    values = runs.values(metric) | lower_bounds
+    return spread_mean(list(values.values()), is_censored=bool(lower_bounds))
+
+
+def spread_mean(values: Sequence[float], is_censored: bool = False) -> Spread | None:
+    """Return the mean of one value per run, or None if there are none. A lower bound has no interval."""
     if not values:
         return None
     lowest = min(values)
     highest = max(values)
-    interval = _get_interval(runs.mean(metric))
+    interval = None if is_censored else _get_interval(mean(values))
     if interval is not None:
         low, high = interval
         interval = max(low, lowest), min(high, highest)  # or an availability could exceed 100%
@@ -135,7 +141,7 @@ def results_of(summary: Summary) -> Row:
     if median := _find_median_split_brain(summary):
         row["split_brain_median" + AT_LEAST if median.censored else "split_brain_median"] = median.value
     spreads = {
-        "election_time": election_time(summary),
+        "election_time": median_time(summary, "election_time"),
         "split_brain_time": per_run(summary, "split_brain_time"),
         "downtime": per_run(summary, "downtime"),
         "availability": per_run(summary, "availability"),

@@ -21,6 +21,7 @@ from analysis.compare.cases import NOT_RUN, Cases, describe_only_protocol, tabul
 from analysis.compare.table import Quantity, choose_quantities, label_rows, list_footnotes
 from analysis.findings import ANOMALY_CODES
 from analysis.measures.distribution import Observed
+from analysis.plots.series import choose_colors
 from analysis.plots.sheet import GAP, LINE, MARGIN, ROW, Sheet
 from analysis.plots.style import (
     ANOMALY,
@@ -31,7 +32,6 @@ from analysis.plots.style import (
     darken,
     em,
     grey,
-    series_color,
     tint,
     truncate,
 )
@@ -66,7 +66,7 @@ def draw_table(cases: Cases, title: str, warnings: Sequence[str]) -> Axes:
     sheet = Sheet()
     summaries = cases.list_summaries()
     quantities = choose_quantities(summaries)
-    colors = {protocol: series_color(number) for number, protocol in enumerate(cases.protocols)}
+    colors = choose_colors(cases.protocols)
 
     _write_conditions(sheet, cases, title, colors)
     sheet.y += 2 + LINE * max(map(_count_heading_lines, quantities))

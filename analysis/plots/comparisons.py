@@ -16,12 +16,14 @@ from analysis.formatting import format_count
 from analysis.gathering import Variants
 from analysis.grouping import group_by
 from analysis.plots.bar_table import draw_table
-from analysis.plots.curves import Lines, choose_panels, draw_curves
+from analysis.plots.curves import Line, Lines, draw_curves
+from analysis.plots.panels import choose_panels
+from analysis.plots.series import Series
 from analysis.plots.style import apply_style, axes_or_new, placeholder, truncate
 from analysis.render.finding import MODEL_LIMIT
 from analysis.summary.figures import TABULATED
 from analysis.summary.summary import Summary
-from analysis.summary.varied import SETTINGS
+from analysis.summary.varied import SETTINGS, setting_column
 from analysis.sweep import Sweep
 from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError
@@ -32,7 +34,7 @@ MAX_LINES = 12
 MAX_WARNINGS = 5
 
 
-def comparison(source: Source, *, x: str | None = None) -> Axes:
+def comparison(source: Source, *, x: str | None = None, metric: str | None = None) -> Axes:
     """Plot the election time, split brain and availability of each protocol.
 
     If you did not vary a setting, the plot is the table that `print` shows, with a bar and one dot per run
@@ -58,19 +60,21 @@ def comparison(source: Source, *, x: str | None = None) -> Axes:
     not single numbers, such as ranges, are not joined by a line. They are grouped around x = 0, 1, 2 and so
     on, in their given order.
 
-    To draw a single panel, use `Sweep.plot` with `metric`.
+    A protocol has the same colour in every plot. Its lines for further settings differ in dashes and markers.
 
     Args:
         source: A `Sweep`, a `Result`, the path of saved results, or a list of these.
         x: The varied setting for the x axis, such as "network.latency". Pass "scenario" or "protocol" to get
             the table. The default is the first setting that was varied.
+        metric: Any numeric column of `Sweep.runs`, to draw only its panel. See `Sweep.plot`.
 
     Returns:
         The axes of the first panel, which has the election times. Use the attribute `figure` to reach the
         other panels.
 
     Raises:
-        UserError: `x` is not one of the settings that the sweep varied, or the source is a DataFrame.
+        UserError: `x` is not one of the settings that the sweep varied, `metric` is no numeric column, or
+            the source is a DataFrame.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
@@ -80,7 +84,7 @@ def comparison(source: Source, *, x: str | None = None) -> Axes:
         >>> ax.get_xlabel(), ax.get_lines()[0].get_xdata().tolist()
         ('latency', [0.001, 0.01])
     """
-    return draw_comparison(source, x=x)
+    return draw_comparison(source, x=x, metric=metric)
 
 
 @apply_style
@@ -106,7 +110,7 @@ def draw_comparison(
         return draw_table(cases, title, warnings)
 
     panels = choose_panels(summaries, metric)
-    if metric in (None, "election_time"):
+    if metric in (None, "election_time", "failover_time"):
         notes += _qualify_elections(compared)
     if metric is None:
         notes = [*_describe_curves(cases), *notes]
@@ -141,10 +145,11 @@ def _choose_x_axis(summaries: Sequence[Summary], x: str | None) -> tuple[Dimensi
     scenario, protocol, *settings = dimensions(summaries)
     by_path = {dimension.path: dimension for dimension in (*settings, scenario, protocol)}
     varied = [dimension for dimension in by_path.values() if len(dimension.values) > 1]
+    by_name = {setting_column(path): dimension for path, dimension in by_path.items()} | by_path
     if x is None:
         across = next(iter(varied), protocol)
-    elif x in list(by_path):
-        across = by_path[x]
+    elif x in list(by_name):
+        across = by_name[x]
     else:
         raise UserError(f"x: {x!r} was not varied; choose from {', '.join(by_path)}")
     return across, [dimension for dimension in varied if dimension is not across]
@@ -169,11 +174,17 @@ def _arrange_lines(
     # A protocol that refused a value leaves a gap there. A point that is not in the sweep leaves none.
     has_gaps = not any(dimension.is_setting for dimension in by)
     planned = across.values if has_gaps else []
-    lines: dict[str, dict[str, Summary | None]] = {}
+    lines: dict[str, Line] = {}
     for summary in summaries:
-        label = join_dimensions([(each, each.label(each.text_of[summary])) for each in by])
-        line = lines.setdefault(label or summary.protocol, dict.fromkeys(planned))
-        line[across.text_of[summary]] = summary
+        label = (
+            join_dimensions([(each, each.label(each.text_of[summary])) for each in by]) or summary.protocol
+        )
+        variant = tuple(each.text_of[summary] for each in by if each.path != "protocol")
+        line = Line(Series(summary.protocol, variant), dict.fromkeys(planned))
+        line = lines.setdefault(label, line)
+        if line.series.protocol != summary.protocol:  # the protocols are along the x axis
+            lines[label] = line._replace(series=Series("", variant))
+        line.points[across.text_of[summary]] = summary
     return lines, notes
 
 

@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import partial
 from math import ceil, nan
 from textwrap import fill
@@ -12,123 +12,41 @@ import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.figure import Figure
 from matplotlib.font_manager import FontProperties
-from matplotlib.ticker import NullFormatter, PercentFormatter
 
 from analysis.compare.dimensions import Dimension
-from analysis.compare.three_results import Spread, election_time, per_run, probability, split_brain_time
-from analysis.findings import ANOMALY_CODES
+from analysis.plots.panels import Panel
+from analysis.plots.series import Series, choose_styles
 from analysis.plots.setting_axis import SettingAxis
 from analysis.plots.style import (
     INK,
-    LOG_RATIO,
     SOFT,
-    collect_handles,
     em,
     grey,
     is_set_by_user,
-    line_style,
     literal,
+    make_legend,
     new_figure,
     placeholder,
     wrap,
 )
 from analysis.render import LABELS
-from analysis.summary.figures import availability_title, has_lasting_split, has_several_elections
-from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import Summary
-from sim.errors import UserError
 
-Lines = Mapping[str, Mapping[str, Summary | None]]
-"""For each line's label, its configuration at each value of the setting, or None if that was refused."""
-
-_MARKERS = "os^DvPX"
 _LOWER_BOUND = "lower bound"
 _ARROW = [(0, 0), (0, 1), (-0.25, 0.7), (0, 1), (0.25, 0.7), (0, 1), (0, 0)]
 _OUTLINES = {"crashed": "D", "fail": "o", "inconclusive": "s", "unsafe_as_expected": "h"}
 """The marker around each point of a configuration that has this verdict."""
 
 
-class Panel(NamedTuple):
-    """One result. `statistic` says how `measure` sums up the runs of a configuration."""
+class Line(NamedTuple):
+    """A line, with its configuration at each value of the setting, or None if that was refused."""
 
-    title: str
-    statistic: str
-    measure: Callable[[Summary], Spread | None]
-    scale: Callable[[Axes], None]
+    series: Series
+    points: dict[str, Summary | None]
 
 
-def choose_panels(summaries: Sequence[Summary], metric: str | None) -> list[Panel]:
-    """Return the panel for `metric`, or else those for the main results and the problems that occurred."""
-    election = "Longest election" if any(map(has_several_elections, summaries)) else "Election time"
-    availability = availability_title(summaries).capitalize()
-    if any(map(has_lasting_split, summaries)):
-        availability += ", with one leader or two"
-    panels = {
-        "election_time": Panel(election, "median (s)", election_time, _scale_elections),
-        "availability": Panel(
-            availability, "mean", partial(per_run, metric="availability"), _scale_availability
-        ),
-        "split_brain_probability": _count_runs_with("split_brain_time", "split brain"),
-        "split_brain_time": Panel(
-            "Length of split brain", "median, if any (s)", split_brain_time, _start_at_zero
-        ),
-    }
-    problems = {name: _count_runs_with(name, anomaly_title(name)) for name in ANOMALY_CODES}
-    problems["rejected_writes"] = _count_runs_with("rejected_writes", "a write rejected by fencing")
-    shown = list(panels.values())
-    if not any(summary.runs_with("split_brain_time") for summary in summaries):
-        shown.remove(panels["split_brain_time"])
-    panels["downtime"] = Panel("Downtime", "mean (s)", partial(per_run, metric="downtime"), _start_at_zero)
-    for name, panel in problems.items():
-        counts = {summary.runs_with(name) for summary in summaries} - {None}
-        if counts:
-            panels[name] = panel
-        if any(counts):
-            shown.append(panel)
-
-    if metric is None:
-        return shown
-    if metric not in list(panels):
-        raise UserError(
-            f"metric: {metric!r} cannot be plotted for this sweep; choose from {', '.join(panels)}"
-        )
-    return [panels[metric]]
-
-
-def _count_runs_with(metric: str, problem: str) -> Panel:
-    measure = partial(probability, metric=metric)
-    return Panel(f"Probability of {problem}", "fraction of runs", measure, _scale_probability)
-
-
-# The y axes --------------------------------------------------------------------------------------
-
-
-def _start_at_zero(ax: Axes) -> None:
-    ax.set_ylim(0, 1.15 * ax.dataLim.y1 or 1)
-
-
-def _scale_elections(ax: Axes) -> None:
-    shortest, longest = ax.dataLim.intervaly
-    # Against a linear x axis, a logarithmic one would bend a time that grows in step with the timeout.
-    if ax.get_xscale() != "linear" and 0 < LOG_RATIO * shortest < longest:
-        ax.set(yscale="log", ylim=(shortest / 1.5, longest * 2))
-        ax.yaxis.set_major_formatter("{x:g}")
-        ax.yaxis.set_minor_formatter(NullFormatter())
-    else:
-        _start_at_zero(ax)
-
-
-def _scale_availability(ax: Axes) -> None:
-    depth = 1 - ax.dataLim.y0 or 0.01
-    ax.set_ylim(1 - 1.1 * depth, 1 + 0.04 * depth)
-    ax.yaxis.set_major_formatter(PercentFormatter(1))
-
-
-def _scale_probability(ax: Axes) -> None:
-    ax.set_ylim(-0.04, 1.04)
-
-
-# Drawing -----------------------------------------------------------------------------------------
+Lines = Mapping[str, Line]
+"""The lines by their labels."""
 
 
 def draw_curves(panels: Sequence[Panel], across: Dimension, lines: Lines, title: str, caption: str) -> Axes:
@@ -149,7 +67,7 @@ def draw_curves(panels: Sequence[Panel], across: Dimension, lines: Lines, title:
             ax.set_ylabel(panel.statistic)
             title_text = ax.set_title(panel.title, loc="left", weight="bold")
             wrap(title_text, 0.75 * figure.bbox.width / columns)
-    words_inches = _add_words(figure, title, caption)
+    words_inches = _add_words(figure, [*map(literal, lines)], title, caption)
     if is_set_by_user("figure.figsize"):  # it is kept, unless it leaves hardly any room for the panels
         row_em *= 0.7
     figure.set_figheight(max(figure.get_figheight(), words_inches + rows * em(row_em) / 72))
@@ -174,15 +92,16 @@ def _draw_panel(
     ax: Axes, panel: Panel, axis: SettingAxis, positions: Mapping[str, float], lines: Lines
 ) -> None:
     axis.apply(ax.xaxis)
-    for number, (label, line) in enumerate(lines.items()):
+    styles = choose_styles([line.series for line in lines.values()])
+    for number, (label, (_, line)) in enumerate(lines.items()):
         texts = [text for text in positions if text in line]
         xs = np.array([positions[text] for text in texts])
-        style = line_style(number)
+        style = styles[number]
         if not axis.is_numeric:  # the points of the lines stand side by side, and are not joined
             xs += 0.6 * ((number + 0.5) / len(lines) - 0.5)
             style["linestyle"] = ""
         # The markers are hollow, so that lines which coincide all show.
-        style |= {"marker": _MARKERS[number % len(_MARKERS)], "markerfacecolor": "none", "clip_on": False}
+        style |= {"markerfacecolor": "none", "clip_on": False}
         points = [_mark_point(ax, panel, x, line[text]) for x, text in zip(xs, texts, strict=True)]
         ys, lows, highs = np.array(points).T
         ax.plot(xs, ys, label=literal(label), markeredgewidth=em(0.12), zorder=3, **style)
@@ -199,7 +118,7 @@ def _draw_panel(
     if np.isfinite(ax.dataLim.y1):
         panel.scale(ax)
     else:
-        placeholder(ax, "none in any run")
+        placeholder(ax, panel.if_empty)
 
 
 def _mark_point(ax: Axes, panel: Panel, x: float, summary: Summary | None) -> tuple[float, float, float]:
@@ -216,14 +135,15 @@ def _mark_point(ax: Axes, panel: Panel, x: float, summary: Summary | None) -> tu
     return y, low, high
 
 
-def _add_words(figure: Figure, title: str, caption: str) -> float:
+def _add_words(figure: Figure, line_labels: Sequence[str], title: str, caption: str) -> float:
     """Put the title and the legend above the panels and the caption below. Return their height in inches."""
-    handles = collect_handles(figure)
-    labels = sorted(handles, key=lambda label: label in (_LOWER_BOUND, *LABELS.values()))  # the lines first
+    handles = {str(line.get_label()): line for ax in figure.axes for line in ax.get_lines()}
+    marks = [label for label in handles if label in (_LOWER_BOUND, *LABELS.values())]
+    labels = list(dict.fromkeys([*line_labels, *marks]))
     width_em = figure.get_figwidth() * 72 / em(1)
     columns = int(width_em / (0.55 * max(map(len, labels)) + 4)) or 1
-    legend = figure.legend(
-        [handles[label] for label in labels], labels, loc="outside upper left", ncols=columns,
+    legend = make_legend(
+        figure, [handles[label] for label in labels], loc="outside upper left", ncols=columns,
         alignment="left", handlelength=2.6, columnspacing=1.4, borderpad=0, labelspacing=0.7,
     )  # fmt: skip
     legend.set_title(literal(title), FontProperties(weight="bold", size="large"))

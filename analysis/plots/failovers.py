@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
+from collections.abc import Sequence
+from typing import NamedTuple
 
 import numpy as np
 import pandas as pd
@@ -12,10 +13,10 @@ from analysis.formatting import (
     format_duration,
     format_time_of_day,
 )
-from analysis.measures.columns import AT_LEAST, Row
+from analysis.measures.columns import AT_LEAST, Row, find_unit
 from analysis.measures.distribution import Distribution, Observed
-from analysis.measures.election_time import TIMES
 from analysis.plots.captions import Captions, name_column
+from analysis.plots.series import Series, choose_styles
 from analysis.plots.style import (
     LOG_RATIO,
     QUIET,
@@ -27,7 +28,7 @@ from analysis.plots.style import (
     grey,
     label_rows,
     legend_below,
-    line_style,
+    literal,
     measure_rows_em,
     placeholder,
     rows_of,
@@ -36,21 +37,27 @@ from analysis.plots.style import (
     swatch,
 )
 from analysis.tables import per_run, phase_breakdown
-from analysis.tables.across_runs import By, group_columns, group_rows
+from analysis.tables.across_runs import By, find_numeric_column, group_columns, group_rows
 from analysis.tables.per_run import Source, run_columns, sweeps
-from sim.errors import UserError
 
 # Failover times ----------------------------------------------------------------------------------
+
+
+class _Curve(NamedTuple):
+    label: str
+    series: Series
+    values: Distribution
 
 
 @apply_style
 def failover_cdf(
     source: Source, metric: str = "failover_time", *, by: By = None, ax: Axes | None = None
 ) -> Axes:
-    """Plot the empirical cumulative distribution of failover times.
+    """Plot the empirical cumulative distribution of failover times, or of another number.
 
-    The x coordinate is in seconds, and the y coordinate is a fraction from 0 to 1. The x axis is logarithmic
-    if the longest time is over 30 times the shortest median.
+    The x coordinate has the unit of the column, such as seconds, and the y coordinate is a fraction from 0
+    to 1. The x axis is logarithmic if the highest value is over 30 times the lowest median. A protocol has
+    the same colour in every plot, and its curves differ in dashes and markers.
 
     Each run is one value, which is that of its longest failover. The legend therefore gives the same median
     and maximum as the printed sweep. If a run ended before its failover finished, the curve stays below 100%,
@@ -59,41 +66,41 @@ def failover_cdf(
     Args:
         source: A `Result`, a `Sweep`, the path of saved results, or a list of these. To plot every single
             leader change instead of the longest of each run, pass the DataFrame `leader_changes`.
-        metric: "election_time", "failover_time" or "handover_time".
-        by: The column or columns that group the values. By default each configuration gets a curve.
+        metric: Any numeric column of `Sweep.runs`, such as "election_time" or "downtime".
+        by: The varied settings or columns that group the values. By default each configuration gets a
+            curve.
         ax: The axes to draw on. By default a new figure is created.
 
     Returns:
         The axes.
 
     Raises:
-        UserError: `metric` is not one of the three supported metrics, or `by` names a column that does not
-            exist.
+        UserError: `metric` is no numeric column, or `by` names a column that does not exist.
         TraceError: A file is missing, corrupt or from another version.
 
     Example:
         >>> from leadersim import examples, plots
         >>> ax = plots.failover_cdf(examples.three_elections().leader_changes, by=[])
         >>> ax.get_legend().get_texts()[0].get_text()
-        'all: median 0.28 s, max > 5.0 s, 1 of 2 not recovered'
+        'all: median 0.28 s, max > 5.0 s, 1 of 2 unfinished'
     """
-    if not isinstance(metric, str) or metric not in TIMES:
-        raise UserError(f"metric {metric!r} is not one of {', '.join(TIMES)}")
     captions = Captions(source)
     has_changes = any(isinstance(part, pd.DataFrame) and "onset" in part for part in captions.source)
     if has_changes:
         table = _select_changes(per_run.table(captions.source, "leader_changes"), metric)
-        quantity = metric.replace("_", " ")
     else:
-        table = per_run.runs(captions.source)
-        quantity = name_column(table, metric)
-    per_run.require(table, [metric])
+        table = per_run.runs(captions.source, details=True)
+    metric = find_numeric_column(table, metric)
+    quantity = metric.replace("_", " ") if has_changes else name_column(table, metric)
     keys = group_columns(table, by)
-    curves = {}
+    curves = []
     for key, rows in group_rows(table, keys):
-        curves[captions.label(keys, key)] = _collect_times(rows, metric)
-    has_values = any(curve.runs for curve in curves.values())
-    ax = _draw_cdf(curves if has_values else {}, quantity, ax)
+        protocols = set(rows.get("protocol", ()))
+        variant = tuple(value for name, value in zip(keys, key, strict=True) if name != "protocol")
+        series = Series(str(protocols.pop()) if len(protocols) == 1 else "", variant)
+        curves.append(_Curve(captions.label(keys, key), series, _collect_values(rows, metric)))
+    has_values = any(curve.values.runs for curve in curves)
+    ax = _draw_cdf(curves if has_values else [], quantity, find_unit(metric), ax)
     return footnote(ax, captions.describe_omissions(table, metric))
 
 
@@ -109,25 +116,27 @@ def _select_changes(changes: pd.DataFrame, metric: str) -> pd.DataFrame:
     return changes
 
 
-def _collect_times(rows: pd.DataFrame, metric: str) -> Distribution:
-    """Return one of `TIMES` for the rows that have it. One that had not ended has only its lower bound."""
-    lower_bounds = rows.get(metric + AT_LEAST, pd.Series())  # the user may have dropped this column
-    exact = [Observed(time) for time in rows[metric].dropna()]
-    unfinished = [Observed(time, censored=True) for time in lower_bounds.dropna()]
-    return Distribution(metric, "seconds", dict(enumerate(exact + unfinished)))
+def _collect_values(rows: pd.DataFrame, metric: str) -> Distribution:
+    """Return a column for the rows that have a value. A time that had not ended has its lower bound."""
+    lower_bounds = rows.get(metric + AT_LEAST, pd.Series(np.nan, rows.index))  # the user may have dropped it
+    exact = [Observed(value) for value in rows[metric][lower_bounds.isna()].dropna().tolist()]
+    unfinished = [Observed(value, censored=True) for value in lower_bounds.dropna()]
+    return Distribution(metric, find_unit(metric), dict(enumerate(exact + unfinished)))
 
 
 @apply_style
-def _draw_cdf(curves: Mapping[str, Distribution], quantity: str, ax: Axes | None) -> Axes:
-    """Draw the CDF of each distribution of durations. The keys are their labels."""
+def _draw_cdf(curves: Sequence[_Curve], quantity: str, unit: str, ax: Axes | None) -> Axes:
+    """Draw the CDF of each curve."""
     ax = axes_or_new(ax, 23 + 2.3 * len(curves))
     if not curves:
         return placeholder(ax, f"no {quantity} was measured")
     earlier_lines = len(ax.get_lines())  # the user's own, which the legend leaves out
-    ended = [_list_ended(row) for row in curves.values()]
+    ended = [_list_ended(curve.values) for curve in curves]
     longest = max((values[-1] for values in ended if values), default=0)
     scale, left, right = _choose_axis(ended, longest)
-    for number, ((name, row), values) in enumerate(zip(curves.items(), ended, strict=True)):
+    styles = choose_styles([curve.series for curve in curves])
+    needs_markers = len({(style["color"], style["linestyle"]) for style in styles}) < len(styles)
+    for (name, _, row), values, style in zip(curves, ended, styles, strict=True):
         count = len(row.observations)
         if not count:
             ax.plot([], [], " ", label=f"{name}: none in any run")
@@ -135,13 +144,16 @@ def _draw_cdf(curves: Mapping[str, Distribution], quantity: str, ax: Axes | None
         # The curve rises by one step at each value, and then runs on to the right edge.
         y = np.append(np.arange(len(values) + 1), len(values)) / count
         label = f"{name}: {_describe_curve(row, len(values), count)}"
-        ax.step([left, *values, right], y, where="post", label=label, **line_style(number))
+        style |= {"markevery": 0.1, "markerfacecolor": "none"} if needs_markers else {"marker": ""}
+        ax.step([left, *values, right], y, where="post", label=label, **style)
     ax.set_ylim(-0.03, 1.03)
     ax.yaxis.set_major_formatter("{x:.0%}")
-    ax.set(xscale=scale, xlim=(left, right), xlabel=f"{quantity} (s)")
+    ax.set(
+        xscale=scale, xlim=(left, right), xlabel=literal(f"{quantity} (s)" if unit == "seconds" else quantity)
+    )
     ax.set_ylabel("cumulative fraction")
     ax.xaxis.set_major_formatter("{x:g}")
-    if not longest:
+    if not any(ended):
         ax.set_xticks([])
     legend_below(ax, ax.get_lines()[earlier_lines:])
     return ax
@@ -155,6 +167,9 @@ def _list_ended(row: Distribution) -> list[float]:
 def _choose_axis(ended: Sequence[Sequence[float]], longest: float) -> tuple[str, float, float]:
     """Return the scale of the x axis for the sorted durations of each curve, and its two ends."""
     medians = [values[len(values) // 2] for values in ended if values]
+    lowest = min((values[0] for values in ended if values), default=0)
+    if lowest < 0:  # as one of the user's measures may be
+        return "linear", 1.05 * lowest, 1.05 * max(0, longest)
     if any(0 < median * LOG_RATIO < longest for median in medians):
         shortest = min(value for values in ended for value in values if value)
         return "log", shortest / 1.5, longest * 1.5
@@ -164,7 +179,7 @@ def _choose_axis(ended: Sequence[Sequence[float]], longest: float) -> tuple[str,
 def _describe_curve(row: Distribution, ended: int, count: int) -> str:
     text = f"median {row.format(row.percentile('p50'))}, max {row.format(row.percentile('max'))}"
     if ended < count:
-        return f"{text}, {count - ended:,} of {count:,} not recovered"
+        return f"{text}, {count - ended:,} of {count:,} unfinished"
     return f"{text} (n = {count:,})"
 
 
@@ -186,7 +201,7 @@ def failover_phases(source: Source, *, by: By = None, ax: Axes | None = None) ->
 
     Args:
         source: A `Result`, a `Sweep`, the path of saved results, or a list of these.
-        by: The column or columns that group the failovers. Each group gets a bar with the mean of each phase.
+        by: The varied settings or columns that group the failovers. Each group gets a bar with its means.
             By default each configuration gets a bar. For a single run, each of the first 30 failovers gets a
             bar.
         ax: The axes to draw on. By default a new figure is created.
@@ -265,7 +280,7 @@ def _phases_remark(total_s: float, count: int, not_recovered: int) -> str:
     if count > 1:
         total = f"mean {total}"
     if count and not_recovered:
-        return f"finished phases:\n{total}\n{not_recovered:,} not recovered"
+        return f"finished phases:\n{total}\n{not_recovered:,} unfinished"
     if not_recovered:
-        return f"{not_recovered:,} not recovered"
+        return f"{not_recovered:,} unfinished"
     return total if count else ""

@@ -19,8 +19,7 @@ from matplotlib.text import Text
 from analysis import tables
 from analysis.formatting import format_value
 from analysis.grouping import group_by
-from analysis.measures.columns import AT_LEAST, KEY, column_name
-from analysis.measures.metrics import METRICS
+from analysis.measures.columns import AT_LEAST, KEY, find_unit
 from analysis.plots.captions import Captions, name_column
 from analysis.plots.setting_axis import SettingAxis
 from analysis.plots.style import (
@@ -38,7 +37,7 @@ from analysis.plots.style import (
     set_title,
     text_color_on,
 )
-from analysis.tables.across_runs import configuration_columns, group_rows
+from analysis.tables.across_runs import configuration_columns, find_column, find_numeric_column, group_rows
 from analysis.tables.per_run import Source, require
 
 _PROBLEMS = {"split_brain_time": "split brain", "lost_writes": "lost writes"}
@@ -75,8 +74,8 @@ def heat_map(
     Args:
         source: A `Result`, a `Sweep`, the path of saved results, or a list of these. It may also be the
             DataFrame `Sweep.runs`.
-        metric: The name of a metric, as listed by `leadersim show metrics`.
-        x: The column of the `runs` table for the x axis. By default, leadersim tries the varied settings,
+        metric: Any numeric column of `Sweep.runs`, or a metric that `leadersim show metrics` lists.
+        x: The varied setting or the column for the x axis. By default, leadersim tries the varied settings,
             then `protocol`, then `scenario`, and uses the first column that has several values.
         y: The column for the y axis. By default, leadersim tries the same columns as for `x`, and uses the
             next one that varies independently of `x`.
@@ -101,11 +100,8 @@ def heat_map(
         return placeholder(axes_or_new(ax), "no runs")
     varied = sorted(configuration_columns(table), key=lambda name: name in KEY)
     x, y = _choose_columns(table, varied, x, y)
-    metric = column_name(str(metric))
-    require(table, [metric])
-    require(table.select_dtypes("number"), [metric])
-    units = {column_name(name): declared.unit for name, declared in METRICS.items()}
-    unit = units.get(metric, "count")
+    metric = find_numeric_column(table, metric)
+    unit = find_unit(metric)
 
     notes = list(captions.describe_omissions(table, metric))
     for column in varied:
@@ -137,7 +133,8 @@ def _choose_columns(
     table: pd.DataFrame, varied: Sequence[str], x: str | None, y: str | None
 ) -> tuple[str, str]:
     """Return `x` and `y`, with a default for each that is None."""
-    require(table, [column for column in (x, y) if column is not None])
+    x = None if x is None else find_column(table, x)
+    y = None if y is None else find_column(table, y)
 
     def choose(other: str | None) -> str:
         for column in varied:

@@ -5,8 +5,7 @@ greys are mixed from the colours of the text and the background.
 
 The other colours come from lanes.css, so they match the HTML pages: colour identifies a leadership, pattern
 shows a node's condition, and red marks an anomaly. In plots without leaderships, the colour cycle
-distinguishes series. Series also differ in their dashes, so that they remain readable in print and for
-colour-blind readers.
+distinguishes protocols (see `series`).
 """
 
 from __future__ import annotations
@@ -323,6 +322,14 @@ def collect_handles(figure: Figure) -> dict[str, Artist]:
     return by_label
 
 
+def make_legend(owner: Axes | Figure, handles: Sequence[Any], **options: Any) -> Legend:
+    """Add a legend with every handle. matplotlib would leave out a label that begins with an underscore."""
+    legend = owner.legend(handles, ["?"] * len(handles), **options)
+    for text, handle in zip(legend.get_texts(), handles, strict=True):
+        text.set_text(handle.get_label())
+    return legend
+
+
 def legend_below(ax: Axes, handles: Sequence[Artist | Container]) -> None:
     """Add a legend below the finished plot, where it covers no data."""
     if handles:
@@ -352,8 +359,9 @@ def add_legend(
         handle.set_label(literal(str(handle.get_label())))
     columns = min(len(handles), _MAX_LEGEND_COLUMNS)
     while True:
-        legend = owner.legend(
-            handles=handles,
+        legend = make_legend(
+            owner,
+            handles,
             ncols=columns,
             loc="upper left",
             bbox_to_anchor=(0, 0),

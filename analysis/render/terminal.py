@@ -16,6 +16,7 @@ from analysis.render.finding import Finding
 from analysis.render.lanes.text import picture
 from analysis.render.model import Answer, Conclusion, NextStep
 from sim.escaping import defuse_ci_commands, escape, escape_lines
+from sim.interface import is_command_line
 
 if TYPE_CHECKING:
     from rich.console import RenderableType
@@ -81,8 +82,13 @@ def render(answer: Answer, look: OutputCapabilities | None = None) -> str:
         *writer.blocks([*answer.story, *answer.figures, *answer.blocks]),
         writer.findings(answer.listed),
         *writer.blocks(answer.details),
-        writer.conclusion(answer.conclusion) + writer.steps(answer.steps),
     ]
+    conclusion = answer.conclusion
+    if conclusion is not None and writer.has_left_out_columns:
+        conclusion = conclusion.add(
+            "-v shows more columns." if is_command_line() else "The report has more columns."
+        )
+    paragraphs.append(writer.conclusion(conclusion) + writer.steps(answer.steps))
     return defuse_ci_commands("\n".join(filter(None, paragraphs)))
 
 
@@ -93,6 +99,7 @@ class _Writer:
         from rich.console import Console  # imported late: it takes 0.1 s
 
         self._look = look
+        self.has_left_out_columns = False
         self._console = Console(
             file=io.StringIO(), width=100_000, force_terminal=look.color, no_color=not look.color,
             color_system="standard" if look.color else None,
@@ -169,8 +176,10 @@ class _Writer:
             headings = {index: group for index, (previous, group) in enumerate(groups) if group != previous}
             table = _with_columns(table, range(1, len(table.columns)))
         room = self._room(table)
-        fitted = _fit(_align_marks(_stack_prose(table, room)), room)
-        for part in _split(fitted, room):
+        whole = _align_marks(_stack_prose(table, room))
+        fitted = _fit(whole, room)
+        self.has_left_out_columns |= len(fitted.columns) < len(whole.columns)
+        for part in _split(_join_shared_titles(fitted), room):
             yield self._table(part, headings)
 
     def _table(self, table: Table, headings: Mapping[int, str]) -> str:
@@ -357,10 +366,9 @@ def _align_marks(table: Table) -> Table:
 def _fit(table: Table, width: int) -> Table:
     """Return the fullest form of a table that fits. If none does, return the whole table, to be split."""
     for form in _list_narrower_forms(table):
-        joined = _join_shared_titles(form)
-        if _total(_widths(joined, width)) <= width:
-            return joined
-    return _join_shared_titles(table)
+        if _total(_widths(_join_shared_titles(form), width)) <= width:
+            return form
+    return table
 
 
 def _list_narrower_forms(table: Table) -> Iterator[Table]:

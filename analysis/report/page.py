@@ -11,8 +11,8 @@ from typing import TYPE_CHECKING
 import yaml
 
 from analysis import plots
-from analysis.checks import rank_of
 from analysis.compare.cases import Cases
+from analysis.compare.worst_run import rank_worst_run
 from analysis.render import (
     Answer,
     Block,
@@ -122,8 +122,8 @@ def _of_many_runs(sweep: Sweep) -> Answer:
     if not names:
         return answer
 
-    seeds = {summary: _choose_seed(summary) for summary in names}
-    ranked = sorted(names, key=lambda summary: _rank_run(summary, seeds[summary]))
+    seeds = {summary: summary.worst_seed for summary in names}
+    ranked = sorted(filter(names.__contains__, sweep._summaries), key=rank_worst_run)
     worst = ranked[0]
     caption = Paragraph(f"{names[worst]}, seed {seeds[worst]}")
     opened = _show_run(sweep, worst, seeds[worst], is_open=True)
@@ -174,22 +174,6 @@ def _fit_to_phone(block: Block) -> Block:
         is_kept[index] = False
     rows = [list(compress(row, is_kept)) for row in block.rows]
     return replace(block, columns=list(compress(columns, is_kept)), rows=rows)
-
-
-def _choose_seed(summary: Summary) -> int:
-    """Return the run that shows why a configuration did not pass, or else its longest split brain."""
-    split_seeds = summary.above_zero("split_brain_incidents")
-    if summary.status != "pass" or not split_seeds:
-        return summary.worst_seed
-    lengths = summary.values("split_brain_time")
-    return max(split_seeds, key=lengths.__getitem__)
-
-
-def _rank_run(summary: Summary, seed: int) -> tuple[float, ...]:
-    """Return a key that sorts the worst run first: by the verdict, then split brain, then downtime."""
-    is_split = seed in summary.above_zero("split_brain_incidents")  # even if it lasted no time
-    split_s = summary.above_zero("split_brain_time").get(seed, 0)
-    return rank_of(summary.status), -is_split, -split_s, -summary.whole_downtimes.get(seed, 0)
 
 
 def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[Block]:

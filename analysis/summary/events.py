@@ -270,16 +270,12 @@ def _other_time(change: LeaderChange, outage: Outage | None) -> list[str]:
 def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, brief: bool) -> Event:
     """Return the event of a change. `outage` is the one whose downtime it tells, if any."""
     old = change.old.node
-    new = change.new
     effects: list[str] = []
     if outage:
         effects += _outage(outage, facts, brief).effects
     elif change.recovered and not _outages_during(change, facts):
         effects.append("no outage")
-    if new is None:
-        effects.append("no new leader")
-    else:
-        effects.append(f"{old} leads again" if new.node == old else f"{new.node} leads")
+    effects.append(_describe_successor(change, facts, outage))
     if not brief:
         effects += _other_time(change, outage) + _step_down(change, facts)
     if change.cause == "unknown":
@@ -289,6 +285,21 @@ def _leader_change(change: LeaderChange, facts: Facts, outage: Outage | None, br
         return Event(change.lost_ns, f"{old} lost its leadership", tuple(effects), weight)
     what = f"the replacement of the leader {old} began"  # it may still lead for a long time
     return Event(change.onset_ns, what, tuple(effects), weight)
+
+
+def _describe_successor(change: LeaderChange, facts: Facts, outage: Outage | None) -> str:
+    """Return who leads after a change. A successor that did not end the outage is not its outcome."""
+    new = change.new
+    if new is None:
+        return "no new leader"
+    own = facts.leaderships_by_node_and_term.get((new.node, new.term))
+    never_ends = not change.recovered or (outage is not None and not outage.recovered)
+    if never_ends and own and own[-1].ended_by != "end":
+        held = f"{new.node} held the role for {format_duration(own[-1].to_ns - own[0].from_ns)}"
+        return held if change.recovered else f"{held}, and served nothing"
+    if not change.recovered and not facts.was_stopped:
+        return f"{new.node} was elected, but served nothing"
+    return f"{new.node} leads again" if new.node == change.old.node else f"{new.node} leads"
 
 
 def _count_later_faults(outage: Outage, facts: Facts) -> int:

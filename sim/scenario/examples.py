@@ -11,6 +11,7 @@ EXAMPLES = (
     "basics/free-play.yaml",
     "basics/initial-election.yaml",
     "basics/leader-crash.yaml",
+    "basics/regions.yaml",
     "basics/repeated-crashes.yaml",
     "basics/slow-and-lossy-network.yaml",
     "classic/bully-partition.yaml",

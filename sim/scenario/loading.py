@@ -24,6 +24,7 @@ from sim.scenario.default_warm_up import choose_default_warm_up
 from sim.scenario.examples import EXAMPLES
 from sim.scenario.expectations import key_by_metric
 from sim.scenario.hardware import Clocks, Disk
+from sim.scenario.misplaced_regions import show_form_of_regions
 from sim.scenario.model import DEFAULT_NAME, NAME_MAX, Scenario
 from sim.shell import BLANK
 from sim.syntax import yaml_document as documents
@@ -99,7 +100,11 @@ def build(
     if _get_protocol_name(document) != own_protocol and ("expect",) not in changed:
         _drop_expect_of_example(context, own_protocol, changed)
 
-    scenario = _validate(cls, context)
+    written = document.values  # before any correction
+    try:
+        scenario = _validate(cls, context)
+    except ScenarioError as error:
+        raise ScenarioError(show_form_of_regions(error.problems, written)) from None
     if "warm_up" not in scenario.model_fields_set:
         scenario = scenario.model_copy(update={"warm_up": choose_default_warm_up(scenario, document)})
 

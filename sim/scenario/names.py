@@ -9,7 +9,16 @@ from sim.syntax import distributions
 from sim.syntax.base import Context, Names
 from sim.syntax.mistakes import BadKey, collect_errors
 from sim.syntax.quantities import Syntax, describe
-from sim.syntax.selectors import DEFAULT_NAME, NAME, ROLES, WORDS, Nodes, describe_nodes, find_default_name
+from sim.syntax.selectors import (
+    DEFAULT_NAME,
+    NAME,
+    ROLES,
+    WORDS,
+    Nodes,
+    describe_nodes,
+    find_default_name,
+    is_left_out,
+)
 
 LENGTH_MAX = 32
 """The longest name. A timeline on a terminal must have room beside it."""
@@ -26,7 +35,7 @@ def _read_names(written: object, context: Context) -> dict[str, str]:
     given: dict[str, str] = {}
     with collect_errors() as at:
         for node, name in written.items():
-            if _is_left_out(node, names, context):
+            if is_left_out(node, names, context):
                 context.left_out.append(name)
                 continue
             with at(node):
@@ -36,15 +45,6 @@ def _read_names(written: object, context: Context) -> dict[str, str]:
     if names is not None:
         context.names = names._replace(given=given)
     return given
-
-
-def _is_left_out(node: str, names: Names | None, context: Context) -> bool:
-    """Return whether a node is missing from a cluster that overrides have changed, as a comparison does."""
-    if names is None or not context.is_cluster_changed:
-        return False
-    if node in context.left_out:
-        return True
-    return node not in names.nodes and DEFAULT_NAME.fullmatch(node) is not None
 
 
 def _check_node(node: str, name: object, names: Names | None) -> None:
@@ -102,7 +102,7 @@ def _read_machine(listed: tuple[object, ...], placed: Mapping[str, Nodes], conte
     for name in listed:
         if not isinstance(name, str) or name in _RESERVED:
             raise ValueError(f"found {describe(name)}, expected the name of a node, such as n1")
-        if _is_left_out(name, context.names, context):
+        if is_left_out(name, context.names, context):
             continue
         node = find_default_name(name, context.names)
         if node in placed or node in nodes:

@@ -210,7 +210,7 @@ def _read_regions(written: _Regions, context: Context) -> Regions:
         return region
 
     with collect_errors() as at, at("place"):
-        place = read_per_node(written.place, context, read)
+        place = read_per_node(written.place, context, read, skips_absent=True)
     used = tuple(dict.fromkeys(place.values()))
     with collect_errors() as at, at("matrix"):
         one_way = {(a, b): _find_one_way_ns(written.matrix, a, b) for a in used for b in used}
@@ -229,20 +229,18 @@ def _write_matrix(one_way_ns: Mapping[tuple[str, str], int]) -> dict[str, dict[s
 
 
 def _complete_placement(place: dict[str, str], names: Names, notices: list[str]) -> dict[str, str]:
-    """Place the servers with the contenders if none is placed, and note the nodes that have no region.
+    """Place the remaining servers with the contenders, and note the nodes that have no region.
 
     Servers outside the regions would escape their latency and their faults, and so win any comparison.
     """
     added: dict[str, str] = {}
-    if place.keys().isdisjoint(names.group.servers):
-        for server, contender in zip(names.group.servers, cycle(names.group.contenders)):
-            if neighbours := [node for node in (*names.machines.get(server, ()), contender) if node in place]:
-                added[server] = place[neighbours[0]]
+    for server, contender in zip(names.group.servers, cycle(names.group.contenders)):
+        neighbours = [node for node in (*names.machines.get(server, ()), contender) if node in place]
+        if neighbours and server not in place:
+            added[server] = place[neighbours[0]]
     if added:
         where = join_words([f"{names.given.get(node, node)} in {region}" for node, region in added.items()])
-        notices.append(
-            f"no server is placed in a region, so the servers are placed in the contenders' regions: {where}"
-        )
+        notices.append(f"a server that is not placed joins the region of a contender: {where}")
     place = place | added
     if unplaced := [names.given.get(node, node) for node in names.nodes if node not in place]:
         notices.append(

@@ -107,11 +107,12 @@ def lanes(records: Sequence[Record], scale: Scale) -> dict[str, list[Cell]]:
 
 
 def _find_lasting_leaderships(records: Sequence[Record], scale: Scale) -> set[int]:
-    """Return the numbers of the leaderships that lasted for at least one column."""
+    """Return the numbers of the leaderships that lasted for at least one column, or had not ended."""
     leaderships = find_leaderships(records)
     numbers = leadership_numbers(leaderships)
     column_ns = scale.end_ns // scale.columns
-    return {numbers[led.node, led.term] for led in leaderships if led.to_ns - led.from_ns >= column_ns}
+    lasting = [led for led in leaderships if led.ended_by == "end" or led.to_ns - led.from_ns >= column_ns]
+    return {numbers[led.node, led.term] for led in lasting}
 
 
 def _rank(part: LaneSegment) -> int:

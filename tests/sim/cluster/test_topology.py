@@ -98,7 +98,7 @@ def test_message_between_regions_takes_half_the_round_trip() -> None:
     assert link("n1", "n2").extra_latency is None
 
 
-def test_servers_follow_the_contenders_unless_one_is_placed() -> None:
+def test_servers_follow_the_contenders_unless_they_are_placed() -> None:
     def place(nodes: dict[str, str], **parts: object) -> tuple[list[str | None], str]:
         network = {"regions": {**REGIONS, "place": {"n1": "eu", "n2": "us", **nodes}}}
         topology = layout(protocol={"name": "zookeeper", "nodes": 2}, network=network, **parts)
@@ -113,8 +113,8 @@ def test_servers_follow_the_contenders_unless_one_is_placed() -> None:
     assert regions == ["us", "us", "eu"]
 
     regions, notices = place({"s1": "us"})
-    assert regions == ["us", None, None]
-    assert "no region contains s2 and s3" in notices
+    assert regions == ["us", "us", "eu"]
+    assert "s2 in us and s3 in eu" in notices
 
 
 def test_a_latency_that_misses_some_links_gets_a_notice() -> None:
