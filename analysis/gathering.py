@@ -2,7 +2,6 @@
 
 from __future__ import annotations
 
-import json
 from collections.abc import Collection, Hashable, Iterator, Mapping, Sequence
 from pathlib import Path
 from typing import NamedTuple
@@ -14,27 +13,16 @@ from analysis.result import Result
 from analysis.saved.parts import STORED
 from analysis.saved.scenarios import abbreviate_samples
 from analysis.summary.summary import Summary
-from analysis.summary.varied import NOT_VARIED, SETTINGS
+from analysis.summary.varied import NOT_VARIED, SETTINGS, flatten_settings
 from analysis.sweep import Sweep
 
 
 def _list_settings(values: Mapping[str, object], release: str) -> frozenset[tuple[str, str]]:
     """Return all that sets a configuration apart: its settings, and another release that has measured it."""
-    settings = set(_flat(abbreviate_samples(values)))
+    settings = set(flatten_settings(abbreviate_samples(values)))
     if release:
         settings.add(("leadersim", release))
     return frozenset(settings)
-
-
-def _flat(value: object, path: str = "") -> Iterator[tuple[str, str]]:
-    """Yield the paths and values of the settings in a scenario. A list of plain values is one setting."""
-    if isinstance(value, Mapping):
-        for key, item in value.items():
-            yield from _flat(item, f"{path}.{key}".removeprefix("."))
-    elif isinstance(value, list | tuple) and any(isinstance(item, Mapping) for item in value):
-        yield from _flat(dict(enumerate(value)), path)
-    elif path != "seed":
-        yield path, json.dumps(value, default=str, ensure_ascii=False).replace('"', "")
 
 
 class _Part(NamedTuple):

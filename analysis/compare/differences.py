@@ -7,18 +7,21 @@ show rare harm that no seed met.
 
 from __future__ import annotations
 
-from collections.abc import Callable, Iterator, Sequence
+from collections.abc import Callable, Iterator, Mapping, Sequence
 from statistics import fmean
 
+from analysis.compare.cases import Scenarios
 from analysis.confidence import FEWEST_FOR_A_MEAN, Estimate, mean
 from analysis.formatting import format_share, format_value
 from analysis.grouping import group_by
 from analysis.render import Block, Column, Paragraph, Table
 from analysis.summary.summary import Summary
-from analysis.summary.varied import SETTINGS
+from analysis.summary.varied import SETTINGS, flatten_settings
+from sim.trace.wording import join_words
 
 COMPARED = {"election_time": "election time", "split_brain_time": "split brain", "downtime": "downtime"}
 """The metrics that get a difference, with their labels."""
+_NAMED_MAX = 3
 
 
 def find_obstacle(first: Summary, second: Summary) -> str:
@@ -75,7 +78,9 @@ def _list_pairs(summaries: Sequence[Summary]) -> list[tuple[Summary, Summary]]:
     return pairs
 
 
-def describe_differences(summaries: Sequence[Summary], name: Callable[[Summary], str]) -> Iterator[Block]:
+def describe_differences(
+    summaries: Sequence[Summary], name: Callable[[Summary], str], scenarios: Scenarios
+) -> Iterator[Block]:
     """Yield a table for each pair of rows with enough seeds. For folders, also say why one is missing."""
     obstacles = []
     for first, second in _list_pairs(summaries):
@@ -83,12 +88,24 @@ def describe_differences(summaries: Sequence[Summary], name: Callable[[Summary],
         if not obstacle and first.runs < FEWEST_FOR_A_MEAN:
             obstacle = f"that needs {FEWEST_FOR_A_MEAN} seeds"
         if not obstacle:
-            yield Paragraph(f"{name(second)} minus {name(first)}, paired by seed:")
+            changes = (
+                _name_changes(scenarios.get(first, {}), scenarios.get(second, {})) if first.folder else ""
+            )
+            yield Paragraph(f"{name(second)} minus {name(first)}, paired by seed{changes}:")
             yield _tabulate(first, second)
         elif first.folder:
             obstacles.append(obstacle)
     for obstacle in dict.fromkeys(obstacles):
         yield Paragraph(f"No difference is calculated between rows, because {obstacle}.", minor=True)
+
+
+def _name_changes(first: Mapping[str, object], second: Mapping[str, object]) -> str:
+    """Return in which keys two scenarios differ, which the names of their folders do not tell."""
+    settings = set(flatten_settings(first)) ^ set(flatten_settings(second))
+    paths = sorted({path for path, _ in settings})
+    if len(paths) > _NAMED_MAX:
+        paths[_NAMED_MAX - 1 :] = [f"{len(paths) - _NAMED_MAX + 1:,} other keys"]
+    return f" (the scenarios differ in {join_words(paths)})" if paths else ""
 
 
 def _tabulate(first: Summary, second: Summary) -> Table:

@@ -40,7 +40,14 @@ from sim.trace.records import (
     get_start,
 )
 from sim.trace.run_data import Run
-from sim.untrusted.file_kinds import TRACE_FILE, FileKind, ResultKind, mismatch, refuse_other_results
+from sim.untrusted.file_kinds import (
+    SWEEP_FILE,
+    TRACE_FILE,
+    FileKind,
+    ResultKind,
+    mismatch,
+    refuse_other_results,
+)
 from sim.untrusted.files import open_file, write_together
 
 RESULT = "result.json"
@@ -121,7 +128,7 @@ def read(path: Path, leave_out: Collection[str] = ()) -> SavedRun:
         raise TraceError(f"{path}: {wrong}")
     file = path / TRACE_FILE if path.is_dir() else path
     if not os.path.lexists(file):
-        raise TraceError(f"{path}: neither a trace file nor a directory with {TRACE_FILE}")
+        raise TraceError(f"{path}: neither a trace file nor a directory with {TRACE_FILE} or {SWEEP_FILE}")
     trace = traces.read(file, leave_out)
     if type(trace[0]) is not RunStarted:
         raise TraceError(f"{file}: the first record is not run_started")
@@ -146,10 +153,12 @@ def _is_always_recorded(record: Record) -> bool:
 
 def _read_result(path: Path, records: list[Record], details: list[Record]) -> SavedRun:
     """Return a run with all that `RESULT` says about it, unless that is missing or belongs to another run."""
-    result = _read_json(path)
     start = get_start(records)
     same = {"scenario": start.scenario, "protocol": start.protocol, "seed": start.seed}
-    if not isinstance(result, dict) or not same.items() <= result.items():
+    result = _read_json(path)
+    if result is not None and not (isinstance(result, dict) and same.keys() <= result.keys()):
+        raise TraceError(f"{path}: not the result of a run")
+    if result is None or not same.items() <= result.items():
         return SavedRun(_add_totals(records, details))
     if "version" in result and result["version"] not in traces.READABLE:
         raise TraceError(f"{path}: {describe_unreadable_format(result['version'], traces.READABLE)}")
@@ -218,13 +227,13 @@ def _build_validator(kind: str) -> TypeAdapter[object]:
     return TypeAdapter(_TYPES[kind] | None)
 
 
-def _read_json(path: Path) -> object:
-    """Return the contents of a JSON file, or {} if it is missing."""
+def _read_json(path: Path) -> Any:
+    """Return the contents of a JSON file, or None if it is missing."""
     try:
         with open_file(path) as file:
             return json.load(file)
     except FileNotFoundError:
-        return {}
+        return None
     except OSError as error:
         raise TraceError(f"cannot read {path}: {error.strerror}") from error
     except (ValueError, RecursionError) as error:

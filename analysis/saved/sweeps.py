@@ -115,7 +115,8 @@ def write_description(folder: Path, sweep: SavedSweep, identity: Mapping[str, An
         "version": VERSION,
         **identity,
         "planned": sweep.planned,
-        "notices": [finding.as_dict() for finding in sweep.notices],
+        # The place of a scenario that was skipped is its file.
+        "notices": [replace_paths(finding.as_dict(), [finding.place]) for finding in sweep.notices],
         "configurations": configurations,
         "samples": list(positions),
         "versions": versions,

@@ -2,7 +2,8 @@
 
 from __future__ import annotations
 
-from collections.abc import Mapping
+import json
+from collections.abc import Iterator, Mapping
 from typing import NamedTuple
 
 from analysis.measures.columns import CHECKS, RESULTS, TABLES, column_name
@@ -30,6 +31,17 @@ class VariedNumber(NamedTuple):
 def list_settings(varied: Mapping[str, str]) -> list[str]:
     """Return values as `--set` takes them: `network.loss=5%`."""
     return [f"{path}={value}" for path, value in varied.items()]
+
+
+def flatten_settings(value: object, path: str = "") -> Iterator[tuple[str, str]]:
+    """Yield the paths and values of the settings in a scenario. A list of plain values is one setting."""
+    if isinstance(value, Mapping):
+        for key, item in value.items():
+            yield from flatten_settings(item, f"{path}.{key}".removeprefix("."))
+    elif isinstance(value, list | tuple) and any(isinstance(item, Mapping) for item in value):
+        yield from flatten_settings(dict(enumerate(value)), path)
+    elif path != "seed":
+        yield path, json.dumps(value, default=str, ensure_ascii=False).replace('"', "")
 
 
 def cells(varied: Mapping[str, str], numbers: Mapping[str, VariedNumber]) -> dict[str, float | str]:

@@ -74,6 +74,16 @@ def test_single_runs_are_labelled_by_folder_and_keep_their_timelines() -> None:
     assert read("main", "more").runs["seed"].tolist() == [1, 2]
 
 
+def test_a_setting_of_most_folders_is_not_claimed_for_all() -> None:
+    for folder, timeout in {"a": "100ms", "b": "120ms", "c": "100ms"}.items():
+        leadersim.sweep(
+            CRASH | {"protocol": {"name": "raft", "timeout": timeout}}, seeds=1, out=folder, jobs=1
+        )
+
+    assert "timeout=100ms" in str(read("a", "c"))
+    assert "timeout=100ms" not in str(read("a", "b", "c"))
+
+
 def test_missing_runs_in_any_folder_prevent_a_pass() -> None:
     save("main")
     save("pr")
@@ -104,7 +114,8 @@ def test_the_difference_is_that_of_a_paired_t_test_and_decides_nothing(
     assert status(["report", "main", "pr", "same"]) == 0
     assert status(["report", "main", "pr", "-o", "out.md", "-o", "out.csv", "-o", "out.svg"]) == 0
     screen = capsys.readouterr().out
-    assert "same minus main" in screen
+    assert "same minus main, paired by seed:" in screen
+    assert "the scenarios differ in protocol.timeout" in screen
     for text in (screen, Path("report.html").read_text(), Path("out.md").read_text()):
         assert "pr minus main" in text
     assert Path("out.csv").read_text().count(",pr,") == 100

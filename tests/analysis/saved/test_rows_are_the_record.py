@@ -118,6 +118,14 @@ def test_a_newer_or_damaged_run_is_refused(change: dict[str, Any], message: str,
     assert status(["report", str(tmp_path), "-o", str(tmp_path / "page.html")]) == 2
 
 
+def test_an_emptied_result_is_not_taken_for_a_missing_one(tmp_path: Path) -> None:
+    leadersim.run(CRASH).write(tmp_path)
+    (tmp_path / "result.json").write_text("{}")
+
+    with pytest.raises(TraceError, match="not the result of a run"):
+        read(tmp_path)
+
+
 @pytest.mark.parametrize("text", ["", "[]", '[{"runs": 2}]', '[{"runs": 2, "checks": []}]'])
 def test_damaged_checks_of_a_sweep_are_refused(text: str, tmp_path: Path) -> None:
     leadersim.sweep(CRASH, seeds=2, out=tmp_path, jobs=1)

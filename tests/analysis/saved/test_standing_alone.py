@@ -9,6 +9,7 @@ import pytest
 import yaml
 
 import leadersim
+from leadersim._cli import status
 from leadersim.errors import ScenarioError
 from leadersim.variants import RaftServer, variant
 
@@ -66,6 +67,19 @@ def test_results_replay_without_their_files_and_name_no_folder(form: str, tmp_pa
         assert "private-folder" not in text
         assert "secret-host" not in text
     assert read_all_text(saved / "sweep").count("3217000 9000000") == 1
+
+
+def test_a_skipped_scenario_is_saved_without_its_folder(tmp_path: Path) -> None:
+    private = tmp_path / "private-folder"
+    private.mkdir()
+    (private / "any.yaml").write_text("{duration: 1s, protocol: raft}")
+    (private / "server.yaml").write_text("{duration: 1s, protocol: lease, faults: [{at: 0s, crash: s1}]}")
+    options = ["--protocol=raft", "--seeds=2", "--jobs=1", f"--out={tmp_path / 'saved'}"]
+
+    assert status(["run", str(private), *options]) == 3
+
+    assert "server.yaml" in read_all_text(tmp_path / "saved")
+    assert "private-folder" not in read_all_text(tmp_path / "saved")
 
 
 class Broken(RaftServer):
