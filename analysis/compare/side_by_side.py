@@ -25,7 +25,7 @@ def merge_findings(
         worst: The configuration with the worst run. Its main finding is shown with its own figures.
     """
     owned = [(summary, finding) for summary in names for finding in summary.findings]
-    deciding = worst, worst.main_finding if worst else None
+    deciding = worst, None if worst is None else worst.main_finding
     found = []
     for alike in group_by(owned, lambda pair: _subject(pair[1])).values():
         # Of equally bad ones the last is taken, since values are usually listed from the mildest on.

@@ -92,6 +92,10 @@
   nearly every stall replaces a healthy leader: changes.leader_changes[0.05] > 4
   The longer timeouts tolerate them all: changes.leader_changes[[0.15, 0.5]].eq(0).all()
   the shortest timeout has the least downtime: changes.downtime.idxmin() == 0.05
+  A shorter timeout reduces the downtime of Raft and ZooKeeper: >-
+    (down := review.runs.pivot_table("downtime", "timeout", "protocol"))[["raft", "zookeeper"]]
+    .diff().dropna().gt(0).all(axis=None)
+  down for about 15 s whatever its timeout: down["lease"].between(13, 17).all()
 
 6-your-own-protocol:
   n2 takes over when n1 is killed, and gives way when n1 returns: >-
