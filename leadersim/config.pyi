@@ -639,7 +639,7 @@ class Initial(_Initial):
         """
 
 class Liveness(_Liveness):
-    def __init__(self, *, within: _positiveDuration, heal_at: _time, settle: _duration | None = None, steady: _positiveDuration | None = None, crash: _triggerNodes | None = None, isolate: _triggerNodes | None = None, each_must_lead: bool | None = None) -> None:
+    def __init__(self, *, within: _positiveDuration, heal_at: _time, settle: _duration | None = None, steady: _positiveDuration | None = None, crash: _triggerNodes | None = None, isolate: _triggerNodes | None = None, deaf: _triggerNodes | None = None, each_must_lead: bool | None = None) -> None:
         r"""A recovery test, which heals all faults and then requires a leader to serve clients by a deadline.
 
         Args:
@@ -649,6 +649,7 @@ class Liveness(_Liveness):
             steady: after the deadline, how long the same leader must lead without interruption
             crash: nodes to keep down while the others must recover, such as minority
             isolate: nodes to keep isolated while the others must recover, such as leader
+            deaf: nodes to keep from hearing the others, which must recover; they can still send
             each_must_lead: kill each contender once it leads, and require that all have led by the deadline; the run then ends
         """
 

@@ -129,6 +129,8 @@ class QuorumRules:
         never_elected: The names of the contenders that are configured never to become leader.
         setting: The setting that excludes the `never_elected` contenders, as messages should name it, such as
             "priority 0".
+        withstands_deaf_minority: Whether a connected majority elects and keeps a leader while the other nodes
+            can send but not hear, however short their timers are. If so, `fuzz` checks that.
 
     Example:
         >>> from leadersim.protocol import ClusterView, QuorumRules
@@ -141,6 +143,7 @@ class QuorumRules:
     needed_to_serve: bool = False
     never_elected: tuple[str, ...] = ()
     setting: str = ""
+    withstands_deaf_minority: bool = False
 
     servers_have_leader: ClassVar[bool] = True
     """Whether the lock servers elect their own leader. If not, `service leader` is any running server."""
@@ -268,6 +271,7 @@ class NoQuorum(QuorumRules):
         needed_to_serve: Whether a leader needs its quorum for everything that it does; see `QuorumRules`.
         never_elected: The names of the contenders that are configured never to become leader.
         setting: The setting that excludes the `never_elected` contenders, as messages should name it.
+        withstands_deaf_minority: Whether `fuzz` requires a stable leader beside a minority that cannot hear.
 
     Example:
         >>> from leadersim.protocol import ClusterView, NoQuorum

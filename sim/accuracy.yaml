@@ -573,13 +573,15 @@ protocols:
       of kazoo 2.11.0. With the default recipe, a leader that is partitioned from ZooKeeper overlaps with its successor,
       and the mean overlap is within 0.1 s of that with ZooKeeper 3.8.0 and its Java client if the clock is accurate or
       up to 40 % slow. With a clock that is 50 % slow, it is 0.35 s longer. A leader that resumes from a long pause keeps
-      leading for 100 ms, or for 200 ms with the Curator recipe. Real Curator 5.9.0 took 103 to 114 ms with ZooKeeper's
-      client 3.8.4, and 202 to 229 ms with client 3.9.3. These delays were added from the client's source code after
-      that measurement. When a znode is deleted, the same clients become leader as with kazoo
-      and Curator 5.9.0, within half a second of the real times, and the lock holder does not notice. When the only
-      ZooKeeper server is wiped, crashes or is paused, the median time until a Curator client leads again is within 1 s
-      of that of Curator 5.9.0 with ZooKeeper 3.9.3. Curator was also measured in the demo's six scenarios. Other recipes
-      and faults were not measured.
+      leading for 200 ms. Real Curator 5.9.0 took 103 to 114 ms with ZooKeeper's client 3.8.4, and 202 to 229 ms with
+      client 3.9.3. These delays were added from the client's source code after that measurement. When a znode is
+      deleted, the same clients become leader as with kazoo and Curator 5.9.0, within half a second of the real times,
+      and the lock holder does not notice. When the only ZooKeeper server is wiped, crashes or is paused, the median time
+      until a Curator client leads again is within 1 s of that of Curator 5.9.0 with ZooKeeper 3.9.3. When all three
+      servers are killed, all 50 clients give up their sessions, on average within 0.6 s of when those of ZooKeeper 3.9.5
+      do. None does if two are killed or all are paused. After a pause of 30 s, the real servers expired 21 of 50 sessions
+      of 10 s, and the simulated ones 6. Curator was also measured in the demo's six scenarios. Other recipes and faults
+      were not measured.
     deviations:
       - *idle-service
       - &zookeeper-servers
@@ -596,23 +598,10 @@ protocols:
         warning: The wiped servers still refused clients when the run ended, because the clients had seen newer
           transactions than the servers. A refused client cannot take over, and one that still leads holds no lock. Real
           clients may get back in sooner, when they are restarted or when other clients have written enough.
-      - text: With the recipes `sequential` and `herd`, a disconnected client waits until a server tells it that its
-          session has expired. Since version 3.9.3, ZooKeeper's real client gives up the session without waiting to be
-          told.
+      - text: Clients give up their session as ZooKeeper's Java client has done since 3.9.3. Earlier clients, including
+          all of 3.8, wait until a server tells them that it has expired. The Netty socket was not examined.
         name: session-given-up
-        when: {fault: [crash, power_off, stop, pause, freeze, partition], of: server, longer_than: session_timeout,
-          run: [no quorum], settings: {recipe: [sequential, herd]}}
-        hides: outages
-        warning: A real outage may be up to one session_timeout longer. The simulated clients keep their sessions while
-          the servers are unavailable, whereas recent ZooKeeper clients give them up.
-      - text: If no server even answers the TCP handshake, the simulated Curator gives up its session after 5/3 of the
-          session timeout. With ZooKeeper's client 3.9.3 or later, the real Curator gives up after 4/3 of the timeout.
-        no_warning: In both cases the leader has already stepped down by then, and each `LeaderLatch` replaces its old
-          znode once it reconnects.
-      - text: The recipes `sequential` and `herd` report a lost connection after 100 ms, like ZooKeeper's client 3.8.4
-          with its default NIO socket. Client 3.9.3 takes 200 ms after a pause of more than about 4/3 of the session
-          timeout, so it can make more stale writes. The Netty socket was not examined.
-        no_warning: The run shows the split brain with either delay. The recipe `curator` has the longer one.
+        no_warning: They differ only if no server accepts a connection, and then recover up to one session_timeout sooner.
     presets:
       curator-5:
         compared_with: [real processes]

@@ -65,7 +65,7 @@ BLOCKS = (
     "machines",
 )
 """The keys of a scenario that are removed as a whole. `warm_up` stays, as its default depends on the rest."""
-ENDINGS = ("crash", "isolate", "settle")
+ENDINGS = ("crash", "isolate", "deaf", "settle")
 """The keys of `liveness:` that are removed one at a time."""
 PLAIN: Mapping[str, Any] = {"clients": 1, "keys": 1}
 """The simplest values of these keys."""

@@ -2,7 +2,7 @@
 
 `explain` tests whether a candidate helps. The candidates come from the `kind` of each protocol parameter.
 Each passes the protocol's validation, breaks none of its rules, and does not narrow its fault model.
-Each starts from the values that the product really uses, and has none that it would clamp or round.
+Each starts from the values that the product really uses, and has none that it would clamp, round or ignore.
 """
 
 from __future__ import annotations
@@ -361,7 +361,7 @@ def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mi
     guesses = 3 if len(faults) < len(needed) else 1
     is_slow = _is_caused_by_delays(scenario, needed)
 
-    for group in _group_timeouts(parameters):
+    for group in _group_timeouts(parameters, scenario.protocol.fixed):
         durations = [getattr(parameters, each.name) for each in group if each.metadata["unit"] == "duration"]
         present_ns = max(durations, default=0) or timeout_ns(scenario)
         allowed = _find_allowed_multiples(scenario, group)
@@ -378,9 +378,10 @@ def _longer_timeouts(scenario: Scenario, needed: Collection[int]) -> Iterator[Mi
             yield _lengthen(parameters, allowed[factor], is_likely=is_slow or bool(outlasting))
 
 
-def _group_timeouts(parameters: Any) -> list[list[Field[Any]]]:
+def _group_timeouts(parameters: Any, fixed: Collection[str]) -> list[list[Field[Any]]]:
     """Return each timeout that is worth lengthening by itself, and then all timeouts together."""
     timeouts = [field for field in timeout_fields(parameters) if field.metadata["kind"] not in (None, "tick")]
+    timeouts = [field for field in timeouts if field.name not in fixed]
     groups = [[field] for field in timeouts if field.metadata["kind"] != "renew_deadline"]
     if len(timeouts) > 1:
         groups.append(timeouts)
@@ -481,7 +482,7 @@ def _shorten(scenario: Scenario, timers: Sequence[Field[Any]], factors: Sequence
 def _shorter_common_timeout(scenario: Scenario) -> Iterator[Mitigation]:
     """Yield shorter values of `timeout`, which also shortens what limits the timers, such as a tick."""
     present_ns = read_timeout_ns(with_effective_values(scenario.protocol.parameters))
-    if not present_ns or "timeout" not in scenario.written["protocol"]:
+    if not present_ns or "timeout" not in scenario.written["protocol"] or scenario.protocol.fixed:
         return
     for divisor in (2, 4, 8):
         settings = (f"protocol.timeout={write_duration(present_ns // divisor)}",)
@@ -577,7 +578,11 @@ def _keep_quorum(scenario: Scenario, changes: Sequence[MembersChanged]) -> Itera
         safeguards = {f"protocol.{field.name}" for field in fields_of_kind(parameters, "safeguard")}
         yield from (each for each in _changes(scenario) if safeguards.issuperset(each.paths))
     name = "servers" if hasattr(parameters, "servers") else "nodes"
-    yield Mitigation((f"protocol.{name}={getattr(parameters, name) + 2}",), "two more machines")
+    size = getattr(parameters, name)
+    if size % 2:  # only the next odd size tolerates one more failure
+        yield Mitigation((f"protocol.{name}={size + 2}",), "two more machines")
+    else:
+        yield Mitigation((f"protocol.{name}={size + 1}",), "one more machine")
 
 
 def _add_leader_lease(scenario: Scenario) -> Iterator[Mitigation]:
@@ -647,7 +652,9 @@ def _count_broken_rules(spec: ProtocolSpec, parameters: Any) -> int:
 
 
 def _is_allowed(scenario: Scenario, values: Mapping[str, Any]) -> bool:
-    """Return whether new values are valid, are used as given, break no rule, and keep the fault model."""
+    """Return whether new values can be set, are used as given, break no rule, and keep the fault model."""
+    if values.keys() & scenario.protocol.fixed:
+        return False
     spec = scenario.protocol.spec
     old = scenario.protocol.parameters
     for field in fields(old):

@@ -33,7 +33,8 @@ from leadersim._explain.injected import InjectedFault
 from leadersim._explain.mitigations import FENCING, WEAK_SCENARIO, Mitigation
 from leadersim._explain.step import ChainStep
 from leadersim._explain.story import Story
-from protocols.api import SECOND
+from leadersim._run.rules import as_settings
+from protocols.api import SECOND, effective_fields
 from sim.interface import is_command_line
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
@@ -410,6 +411,15 @@ def _list_untried(diagnosis: Diagnosis) -> Iterator[Paragraph]:
         yield Paragraph(f"The search ended before it had tried {names}.", minor=True)
 
 
+def _list_fixed(scenario: Scenario) -> Iterator[Paragraph]:
+    """Yield the settings that have an effect, but were not tried because operators cannot change them."""
+    parameters = scenario.protocol.parameters
+    names = [field.name for field in effective_fields(parameters) if field.name in scenario.protocol.fixed]
+    if settings := as_settings(parameters, {name: getattr(parameters, name) for name in names}):
+        listed = join_words([setting.removeprefix("protocol.") for setting in settings])
+        yield Paragraph(f"The real {scenario.protocol.preset} does not let you change {listed}.")
+
+
 def _describe_improvements(diagnosis: Diagnosis, is_outage: bool) -> Iterator[Block]:
     """Yield the changes that helped without being a cure."""
     for change, (failures, runs) in diagnosis.improvements.items():
@@ -461,6 +471,7 @@ def _prevention(incident: Result, explained: Explained) -> Iterator[Section]:
         )
         blocks.append(Paragraph(text))
     blocks += _list_untried(diagnosis)
+    blocks += _list_fixed(incident.scenario)
 
     if is_bug:
         yield Section("What hides it", blocks)

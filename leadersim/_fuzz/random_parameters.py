@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections.abc import Collection, Iterator, Sequence
+from collections.abc import Callable, Collection, Iterator, Sequence
 from dataclasses import Field, fields, replace
 from functools import cache, cached_property
 from itertools import chain
@@ -161,6 +161,12 @@ class ParameterSampler:
             yield from switched
         for settings in nearest:
             yield from self._rescaled(settings)
+
+    def find_switched(self, current: Any, is_wanted: Callable[[Any], bool]) -> Any:
+        """Return the nearest wanted and valid settings, with up to two flags or choices changed, or None."""
+        once = list(self._switched(current))
+        nearest = chain([current], once, chain.from_iterable(map(self._switched, once)))
+        return next((new for new in nearest if is_wanted(new) and self.is_valid(new)), None)
 
     def _rescaled(self, current: Any) -> Iterator[Any]:
         """Yield the settings with one count or duration multiplied or divided, the smallest change first."""

@@ -115,7 +115,7 @@ class Counterexample(Trial):
         """Whether this is a generated scenario that has no leader although it has no faults."""
         if self.source or has_steps(self.case) or self.finding.property != "convergence":
             return False
-        stays_down = {"crash", "isolate"} & self.case["liveness"].keys()
+        stays_down = {"crash", "isolate", "deaf"} & self.case["liveness"].keys()
         return not (self.case["faults"] or stays_down)
 
 
@@ -346,6 +346,8 @@ def _run_recovery_cases(target: FuzzTarget, scenarios: CaseGenerator, seed: int)
             yield _run(target, Trial(case, STEPS_MAX), is_long=True)
     for case in scenarios.list_smallest_cases(seed, target.ignore):
         yield _run(target, Trial(case, STEPS_MAX), is_long=True)
+    for case in scenarios.list_deaf_cases(seed):
+        yield _run(target, Trial(case, STEPS_MAX))
 
 
 @quiet_collector()  # the simulated world becomes garbage only when the result of `explore` is dropped

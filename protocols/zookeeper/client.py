@@ -1,10 +1,11 @@
 """The ZooKeeper client handle: its connection, session and watches (ClientCnxn.java).
 
-Like a real client, it can detect on its own only that it is disconnected or reconnected. It learns that its
-session has expired only from a server. Curator is an exception: it gives its session up by itself.
+It learns from a server that its session has expired. Like the Java client since 3.9.3 (ZOOKEEPER-4508), it
+also gives the session up after 4/3 of its timeout in which no server has even accepted a connection. So it
+keeps the session while the servers only lack a quorum, or are paused. kazoo always keeps it.
 
 The Java client sleeps after closing a socket, and only then tells the application. A leader that resumes
-from a long pause therefore keeps leading for 100 ms, or for 200 ms with Curator. kazoo has no such delay.
+from a pause therefore keeps leading for 100 ms, or for 200 ms if it gives up. kazoo has no such delay.
 """
 
 from __future__ import annotations
@@ -82,7 +83,7 @@ class ZooKeeperClient:
         self._event = event
         self._late = late
         self.connections = Connections(
-            host, self._on_payload, self._on_closed, lambda port: False, opened=self._start_connect_timeout
+            host, self._on_payload, self._on_closed, lambda port: False, opened=self._on_opened
         )
         self._servers = host.random.sample(servers, len(servers))  # as in StaticHostProvider
         self._next = 0  # the index of the server to try next
@@ -99,8 +100,9 @@ class ZooKeeperClient:
         # The paths of the watches that have not fired yet, by kind. They are restored after a reconnect.
         self._watched: dict[str, dict[str, None]] = {"data": {}, "exist": {}, "child": {}}
         self._sent_at = 0  # when the last packet was sent
-        self._heard_at = 0  # when the last packet arrived
+        self._heard_at = 0  # when the last packet arrived, or a server accepted a connection
         self._cleanup_timer = host.timer("cleanup", self._finish_cleanup)
+        self._shutdown_timer = host.timer("shutdown", self._finish_shutdown)
         self._connect_timer = host.timer("connect", self._on_connect_timer)
         self._silence_timer = host.timer("silence", self._on_silence)
         self._ping_timer = host.timer("ping", self._on_ping_timer)
@@ -118,9 +120,13 @@ class ZooKeeperClient:
         self._next = (self._next + 1) % len(self._servers)
         self._connection = self.connections.open(server, CLIENT)
         self._connection.send(Connect(self.session, self._password, self.timeout, self.last_zxid))
-        self._start_connect_timeout(self._connection)
+        self._start_connect_timeout()
 
-    def _start_connect_timeout(self, connection: Connection) -> None:
+    def _on_opened(self, connection: Connection) -> None:
+        self._heard_at = self._host.now()  # ClientCnxnSocketNIO.doTransport
+        self._start_connect_timeout()
+
+    def _start_connect_timeout(self) -> None:
         """Give the server its share of the session timeout to respond.
 
         The timeout applies twice: first to TCP's handshake, and then to the request for the session
@@ -130,10 +136,14 @@ class ZooKeeperClient:
 
     def _on_connect_timer(self) -> None:
         """Start the next connection attempt after the delay, or abandon one that has timed out."""
-        if self._connection is None:
+        if self._connection is None and not self._must_give_up():
             self.connect()
         else:
             self._disconnect()
+
+    def _must_give_up(self) -> bool:
+        """Return whether the session has had no sign of a server for too long (ClientCnxn.SendThread.run)."""
+        return bool(self.session) and self._host.now() - self._heard_at >= self.timeout * 4 // 3
 
     def _on_silence(self) -> None:
         self._host.narrate("heard nothing from its server for {silence_ns}", silence_ns=self.read_timeout)
@@ -154,8 +164,21 @@ class ZooKeeperClient:
         self._start_cleanup()
 
     def _start_cleanup(self) -> None:
-        """Sleep before reporting the loss (ClientCnxn.cleanAndNotifyState, ClientCnxnSocketNIO.cleanup)."""
-        self._cleanup_timer.set(self._cleanup_ns)
+        """Sleep before reporting the loss (ClientCnxn.cleanAndNotifyState, ClientCnxnSocketNIO.cleanup).
+
+        A client that gives up cleans up twice, in its exception handler and after its loop. It reports no
+        Disconnected in between, so the application hears nothing until both sleeps are over.
+        """
+        if self._must_give_up():
+            silence_ns = self._host.now() - self._heard_at
+            self._host.narrate("gave up its session after {silence_ns} of silence", silence_ns=silence_ns)
+            self._shutdown_timer.set(2 * self._cleanup_ns)
+        else:
+            self._cleanup_timer.set(self._cleanup_ns)
+
+    def _finish_shutdown(self) -> None:
+        self._finish_cleanup()
+        self._expire()
 
     def _finish_cleanup(self) -> None:
         """Report the loss and schedule a reconnect. Outstanding calls fail with an unknown outcome."""
@@ -242,6 +265,7 @@ class ZooKeeperClient:
         """
         self._close()
         self._cleanup_timer.cancel()
+        self._shutdown_timer.cancel()
         self.session = 0
         self._password = 0
         self.last_zxid = 0
@@ -313,24 +337,6 @@ class CuratorClient(ZooKeeperClient):
     def __init__(self, host: Host, *arguments: Any) -> None:
         super().__init__(host, *arguments)
         self._suspended_timer = host.timer("suspended", self._give_up_session)
-        self._shutdown_timer = host.timer("shutdown", self._finish_shutdown)
-
-    def _start_cleanup(self) -> None:
-        """Give the session up after a pause in which nothing was heard for 4/3 of the session timeout.
-
-        ClientCnxn.SendThread.run then cleans up twice, in its exception handler and after its loop. It
-        reports no Disconnected in between, so the application hears nothing until both sleeps are over.
-        """
-        silence_ns = self._host.now() - self._heard_at
-        if self.state == CONNECTED and silence_ns >= self.timeout * 4 // 3:
-            self._host.narrate("gave up its session after {silence_ns} of silence", silence_ns=silence_ns)
-            self._shutdown_timer.set(2 * self._cleanup_ns)
-        else:
-            super()._start_cleanup()
-
-    def _finish_shutdown(self) -> None:
-        self._finish_cleanup()
-        self._expire()
 
     def _become(self, state: str) -> None:
         if state != DISCONNECTED:
@@ -353,6 +359,9 @@ class KazooClient(ZooKeeperClient):
     _awaits_pong = False
     _backoff_ns = KAZOO_FIRST_DELAY_NS
     _cleanup_ns = 0
+
+    def _must_give_up(self) -> bool:
+        return False
 
     def _start_cleanup(self) -> None:
         """Report the loss at once."""

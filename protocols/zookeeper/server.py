@@ -203,10 +203,11 @@ class QuorumPeer:
     # Connections --------------------------------------------------------------------------------
 
     def _listens(self, port: str) -> bool:
-        """Return whether this server currently accepts connections on `port`."""
-        if port == QUORUM:
-            return isinstance(self.role, Leader) and self.role.listening
-        return port == ELECTION or self.serving
+        """Return whether this server currently accepts connections on `port`.
+
+        It accepts clients even while it does not serve, and closes on their first packet (NIOServerCnxn).
+        """
+        return port != QUORUM or (isinstance(self.role, Leader) and self.role.listening)
 
     def _on_packet(self, connection: Connection, packet: Any) -> None:
         if connection.service == ELECTION:

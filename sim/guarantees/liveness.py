@@ -6,7 +6,7 @@ from collections.abc import Callable
 from dataclasses import replace
 
 from protocols.quorum_rules import ClusterView
-from sim.faults.network import around
+from sim.faults.network import around, between
 from sim.guarantees.old_leaders import OldLeaders
 from sim.guarantees.voters import Voters
 from sim.kernel.kernel import Steps
@@ -33,7 +33,7 @@ class LivenessPhase:
         self._due = 0  # the last index committed by the middle of `within`
         self._committer = ""  # the node that committed it
         self._term = 0  # the term of that commit
-        self._unavailable: Nodes = ()  # nodes that stay crashed or isolated
+        self._unavailable: Nodes = ()  # nodes that stay crashed, isolated or deaf
         # For membership changes, by server: the members it knows, and when it entered joint consensus.
         self._members: dict[str, set[str]] = {}
         self._joint_since: dict[str, int] = {}
@@ -62,9 +62,11 @@ class LivenessPhase:
             yield world.kernel.wait(liveness.settle_ns)
         dead = self._resolve(liveness.crash)
         isolated = spread_to_machines(self._resolve(liveness.isolate, dead), world.machines, lambda _: True)
-        self._unavailable = dead + isolated
+        deaf = self._resolve(liveness.deaf, dead + isolated)
+        self._unavailable = dead + isolated + deaf
         self._voters.forget_replaced()
         links = around(isolated, tuple(world.nodes), "both")
+        links += between([node for node in world.nodes if node not in deaf], deaf)
         world.network.cut(self, [(a, b) for a, b in links if b not in world.machines.get(a, ())], "drop")
         for name, node in world.nodes.items():
             if name in dead:
@@ -145,6 +147,8 @@ class LivenessPhase:
         may still be using must have its majority.
         """
         world = self._world
+        if self._liveness.deaf and not world.quorum_rules.withstands_deaf_minority:
+            return False  # or `fuzz` would shrink a bug to settings with which the correct protocol fails too
         servers = world.contenders if world.protocol.peers else get_start(world.trace.events).election_servers
         voters = self._voters.list_sets(servers)
         available = set(world.nodes) - set(self._unavailable)
@@ -296,9 +300,9 @@ class LivenessPhase:
         """Report any change of leader before `until_ns`, unless the leader chose to give up."""
         world = self._world
         leaders = self._leaders()
-        if len(leaders) != 1:
+        if len(leaders) > 1:
             return
-        leader = leaders[0]
+        leader = leaders[0] if leaders else ""  # leaders that keep changing are often absent at the deadline
 
         def on_released(node: str) -> None:
             nonlocal until_ns
@@ -312,13 +316,15 @@ class LivenessPhase:
                 world.report("stability", (node,), f"{node} stopped leading without any fault: {reason}")
 
         def began(node: str, term: int) -> None:
+            nonlocal leader
+            leader = leader or node
             if world.now < until_ns and node != leader:
                 world.report(
                     "stability", (leader, node), f"{node} became leader beside {leader} without any fault"
                 )
 
         def on_finished() -> None:
-            world.checks["stability"] = world.now >= until_ns
+            world.checks["stability"] = world.now >= until_ns and len(leaders) == 1
 
         world.finalizers.append(on_finished)
         world.trace.listen("released", on_released)

@@ -79,6 +79,11 @@ class ProtocolBlock(Component):
         """The definition of the protocol. It is looked up by name, because a spec cannot be pickled."""
         return find_protocol(self.name)
 
+    @property
+    def fixed(self) -> tuple[str, ...]:
+        """The parameters that the preset's product does not let its operators change."""
+        return next((preset.fixed for preset in self.spec.presets if preset.name == self.preset), ())
+
 
 class WorkloadBlock(Component):
     """The `workload:` block of a scenario."""

@@ -68,6 +68,10 @@ class Liveness(Model):
     isolate: TriggerTargets | None = Field(
         None, description="nodes to keep isolated while the others must recover, such as leader"
     )
+    deaf: TriggerTargets | None = Field(
+        None,
+        description="nodes to keep from hearing the others, which must recover; they can still send",
+    )
     each_must_lead: bool = Field(
         False,
         description="kill each contender once it leads, and require that all have led by the deadline; "

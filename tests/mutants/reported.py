@@ -1,9 +1,11 @@
-"""Mutants of other projects' bugs that the search of version 7.0 missed. It has since been tuned on them."""
+"""Mutants of other projects' bugs that the search once missed, and of their kind. It was tuned on them."""
 
 from __future__ import annotations
 
 from leadersim.examples import raft
 from leadersim.variants import ZooKeeperRecipe
+from protocols.raft.timers import CheckQuorum
+from protocols.raft.server import Raft
 from protocols.zookeeper.client import CuratorClient
 from protocols.zookeeper.recipes import ROOT, Script, unless
 from tests.mutants.patching import SourceMutant
@@ -39,7 +41,27 @@ class NoSync(ZooKeeperRecipe):
         return None
 
 
-RECIPES = {"C02": KeepsGuid, "C03": NoSync}
+class KeepsOldZnode(ZooKeeperRecipe):
+    """In a new session, a contender goes on with the znode of its old one while that exists (CURATOR-696)."""
+
+    remembered = None
+
+    def enter(self) -> Script:
+        if self.remembered is None:
+            self.remembered = yield from super().enter()
+        return self.remembered
+
+    def interrupt(self, reason: str) -> None:
+        if reason == "its node is gone":
+            self.remembered = None
+        super().interrupt(reason)
+
+    def leave(self, own: str) -> Script:
+        self.remembered = None
+        yield from super().leave(own)
+
+
+RECIPES = {"C02": KeepsGuid, "C03": NoSync, "C04": KeepsOldZnode}
 REPORTED = {
     "A04": SourceMutant(
         "leadersim.examples.raft:SPEC",
@@ -49,3 +71,34 @@ REPORTED = {
         'if self.state != "leader":\n                self.reset_election_timer()',
     ),
 }
+DEAF = {
+    "A05": SourceMutant(
+        "raft",
+        "Granting a pre-vote restarts the election timer (hashicorp/raft 609).",
+        Raft.may_vote_for,
+        "return True",
+        "self.reset_election_timer()\n        return True",
+    ),
+    "A06": SourceMutant(
+        "raft",
+        "A candidate whose election times out campaigns again without a pre-vote.",
+        Raft._campaign,
+        "if self.parameters.pre_vote:",
+        'if self.parameters.pre_vote and self.role != "candidate":',
+    ),
+    "A07": SourceMutant(
+        "raft",
+        "A pre-vote that nobody answers counts as won when the timer expires.",
+        Raft._campaign,
+        "if self.parameters.pre_vote:",
+        'if self.parameters.pre_vote and self.role != "pre_candidate":',
+    ),
+    "A08": SourceMutant(
+        "raft",
+        "CheckQuorum never forgets a reply, so a leader that no longer hears anybody stays in office.",
+        CheckQuorum._check,
+        "self._heard_at = {}\n            self._is_too_early",
+        "self._is_too_early",
+    ),
+}
+"""The defects that show while a minority can send but not hear."""

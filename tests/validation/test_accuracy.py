@@ -99,7 +99,8 @@ def test_a_deviation_has_a_valid_condition_or_says_why_it_needs_none(name: str) 
     spec = get(name)
     for deviation in list_limitations(name):
         when = deviation.when
-        assert bool(when) == bool(deviation.name) == bool(deviation.warning) != bool(deviation.no_warning)
+        assert bool(when) == bool(deviation.warning) != bool(deviation.no_warning)
+        assert deviation.name or not when
         assert deviation.hides in (None, *get_args(HiddenProblem))
         if when is None:
             assert not deviation.hides

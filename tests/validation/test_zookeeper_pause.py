@@ -20,9 +20,9 @@ SCHEDULING_S = 0.03
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize(("client", "recipe"), [("3.9.3", "curator"), ("3.8.4", "sequential")])
-def test_a_resumed_leader_has_the_real_overlap_and_stale_writes(client: str, recipe: str) -> None:
-    real = TRIALS[TRIALS.client == client]
+@pytest.mark.parametrize("recipe", ["curator", "sequential"])
+def test_a_resumed_leader_has_the_real_overlap_and_stale_writes(recipe: str) -> None:
+    real = TRIALS[TRIALS.client == "3.9.3"]
     protocol = {"name": "zookeeper", "recipe": recipe, "session_timeout": "4s", "tick_time": "266ms"}
 
     runs = leadersim.sweep(

@@ -20,7 +20,7 @@ from tests.mutants import leases, raft, raft_switches, test_classic, test_etcd, 
 from tests.mutants.coincidences import COINCIDENCES
 from tests.mutants.held_out import HELD_OUT
 from tests.mutants.patching import PATCHES
-from tests.mutants.reported import RECIPES, REPORTED
+from tests.mutants.reported import DEAF, RECIPES, REPORTED
 from tests.mutants.row_lease import ROW_LEASE
 from tests.mutants.subtle import SUBTLE
 
@@ -111,7 +111,7 @@ def _patched() -> Iterator[CorpusEntry]:
 
 
 def _from_source() -> Iterator[CorpusEntry]:
-    for number, mutant in (HELD_OUT | SUBTLE | COINCIDENCES | ROW_LEASE | REPORTED).items():
+    for number, mutant in (HELD_OUT | SUBTLE | COINCIDENCES | ROW_LEASE | REPORTED | DEAF).items():
         yield CorpusEntry(number, mutant.protocol, mutant.defect, mutant.applied())
 
 

@@ -105,6 +105,17 @@ OPTION_STEADY = 2
 """The time for which the leader of an option case must last, in multiples of the longest timeout."""
 ATTEMPTS = 4
 """How often settings are sampled in search of some with which a failover succeeds."""
+DEAF_CASES: tuple[tuple[int, str, Fragment | None], ...] = (
+    (3, "n1", {"at": "0s", "isolate": "n1", "direction": "in"}),
+    (3, "n1", {"when": {"event": "campaigned", "node": "n1"}, "isolate": "n1"}),
+    (3, "leader", None),
+    (5, "minority with the leader", None),
+)
+"""The number of nodes in each deaf case, those that hear nothing from the others, and a fault before that.
+
+In the first two, nobody has a longer log than n1 or it has a higher term. Its clock is so fast that it always
+times out first; with equal timeouts, a bug that lets it delay the others would only make elections slower.
+"""
 DEFAULT_DRIFT_PPM = 9000
 """The largest clock drift for a protocol that assumes no bound on it."""
 
@@ -252,6 +263,25 @@ class CaseGenerator:
         smallest = self.sampler.smallest
         for fault in list_long_faults(strictest_assumptions(self.spec, smallest), self._has_servers):
             yield self._build_long_case(seed, smallest, fault, Then.RECOVER, ignore)
+
+    def list_deaf_cases(self, seed: int) -> Iterator[Fragment]:
+        """Yield cases in which a minority can send but not hear, if some settings must withstand that."""
+        for size, deaf, fault in DEAF_CASES:
+            parameters = self.sampler.find_switched(
+                self._resize(size), lambda new: self.spec.quorum_rules(new).withstands_deaf_minority
+            )
+            if parameters is None:
+                continue
+            rng = Seed(seed).stream(f"{self.stream_name} deaf {deaf}")
+            config = self._sample_config(rng, True, True, parameters)
+            timeout_ns = find_longest_timer(self.spec, parameters)
+            phase_ns = LONG_DEADLINE * timeout_ns / 2
+            case = self._header(seed, phase_ns / 2, phase_ns, steady=phase_ns)
+            case |= self._cluster(rng, config, timeout_ns, phase_ns, True)
+            case.pop("workload", None)  # a log that grows would make the deaf nodes ineligible, and harmless
+            case["liveness"]["deaf"] = deaf
+            clocks = {"drift": {"n1": "200%"}} if fault else {}
+            yield case | {"clocks": clocks, "faults": [fault] if fault else []}
 
     @property
     def long_case_assumptions(self) -> Assumptions:

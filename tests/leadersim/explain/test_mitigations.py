@@ -114,6 +114,50 @@ def test_nothing_is_offered_that_the_product_refuses_or_that_tolerates_less() ->
     assert "protocol.retry_period=1s" in found
 
 
+@pytest.mark.parametrize(
+    ("name", "preset", "settable"),
+    [
+        # Vault's storage stanza has session_ttl. The rest belongs to the configuration of Consul's servers.
+        ("consul-lock", "vault", {"session_ttl", "raft_multiplier", "cleanup_dead_servers", "min_quorum"}),
+        ("consul-lock", "consul-lock", {"raft_multiplier", "cleanup_dead_servers", "min_quorum"}),
+        ("kubernetes", "kube-scheduler", {"lease_duration", "renew_deadline", "retry_period"}),
+    ],
+)
+def test_only_what_the_product_lets_its_operators_set_is_offered(
+    name: str, preset: str, settable: set[str]
+) -> None:
+    found = mitigations(paused_scenario(workload=False, name=name, preset=preset))
+
+    assert {path.removeprefix("protocol.") for each in found for path in each.paths} <= settable
+    assert found
+
+
+@pytest.mark.parametrize(("name", "preset"), PRESETS)
+def test_a_preset_fixes_only_parameters_that_exist(name: str, preset: str) -> None:
+    protocol = paused_scenario(workload=False, name=name, **({"preset": preset} if preset else {})).protocol
+
+    assert {*protocol.fixed} <= asdict(protocol.parameters).keys()
+
+
+@pytest.mark.slow
+def test_vaults_operators_are_told_that_they_cannot_shorten_the_lock_delay() -> None:
+    vault = {"name": "consul-lock", "preset": "vault", "nodes": 2}
+    crash = {"duration": "80s", "protocol": vault, "faults": [{"at": "10s", "crash": "leader"}]}
+
+    text = " ".join(str(explain(crash)).split())
+
+    assert "The real vault does not let you change lock_delay=15s" in text
+    assert text.count("lock_delay=") == 1
+
+
+@pytest.mark.parametrize(("nodes", "advice"), [(3, "protocol.nodes=5"), (4, "protocol.nodes=5")])
+def test_a_lost_quorum_is_answered_with_the_next_odd_size(nodes: int, advice: str) -> None:
+    faults = [{"at": "1s", "crash": ["n1", "n2"]}]
+    scenario = from_dict({"duration": "3s", "protocol": {"name": "raft", "nodes": nodes}, "faults": faults})
+
+    assert settings(list(likely_mitigations(run(scenario), scenario)))[-1] == advice
+
+
 def test_a_pause_is_tolerated_as_far_as_the_lease_has_room() -> None:
     assert "protocol.pause_bound=12s" in settings(mitigations(paused_scenario(name="lock-server")))
     # A lease of 15 s that is renewed after 5 s has room for less than 10 s.

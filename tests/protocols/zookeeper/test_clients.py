@@ -356,17 +356,16 @@ def test_a_client_resumes_its_session_with_the_password_and_the_newest_zxid() ->
     assert bench.server.take() == [Connect(bench.SESSION, bench.PASSWORD, 9 * SECOND, last_zxid=20)]
 
 
-def test_the_java_client_keeps_its_session_however_long_it_is_disconnected() -> None:
-    """ClientCnxn.onConnected: in ZooKeeper 3.8, only a server can tell a client that its session expired."""
+def test_the_java_client_gives_up_its_session_after_four_thirds_of_the_timeout_without_a_server() -> None:
+    """ClientCnxn.SendThread.run since 3.9.3."""
     bench = connected()
 
-    fail_attempts(bench, 2)
-    bench.pass_time(10 * TIMEOUT)
-    fail_attempts(bench, 2)
-    assert bench.client.session == bench.SESSION
-    bench.grant_session()
+    bench.lose_connection()
+    bench.pass_time(TIMEOUT * 4 // 3)
+    bench.wait_for("connect")
+    bench.wait_for("shutdown")
 
-    assert bench.application.states == [CONNECTED, DISCONNECTED, CONNECTED]
+    assert bench.application.states == [CONNECTED, DISCONNECTED, EXPIRED, DISCONNECTED]
 
 
 def test_a_client_whose_session_has_expired_starts_afresh() -> None:

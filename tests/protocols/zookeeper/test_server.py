@@ -274,17 +274,17 @@ def list_open_ports(server: ScriptedServer) -> list[str]:
     return [port for port in (ELECTION, QUORUM, CLIENT) if server.connect("client", port).is_open]
 
 
-def test_a_leader_accepts_followers_once_it_has_started_and_clients_once_it_is_established() -> None:
+def test_a_leader_accepts_followers_once_it_has_started_and_clients_at_any_time() -> None:
     server = ScriptedServer(cold_step=(MS, MS))
-    assert list_open_ports(server) == [ELECTION]
+    assert list_open_ports(server) == [ELECTION, CLIENT]
 
     server.elect("n2")
-    assert list_open_ports(server) == [ELECTION]
+    assert list_open_ports(server) == [ELECTION, CLIENT]
 
     server.fire("step")
     for packet in (FollowerInfo(1), AckEpoch(1, 0), Ack(B0)):
         server.tell("n1", packet)
-        assert list_open_ports(server) == [ELECTION, QUORUM]
+        assert list_open_ports(server) == [ELECTION, QUORUM, CLIENT]
         server.fire("step")
     assert list_open_ports(server) == [ELECTION, QUORUM, CLIENT]
 

@@ -76,8 +76,7 @@ ZOOKEEPER = "{name: zookeeper, session_timeout: 4s, recipe: %s}"
             fault("power_off: servers, restart_after: 8s", "60s"),
             ["half-open-connection"],
         ),
-        (ZOOKEEPER % "sequential", fault("crash: servers, restart_after: 5s", "15s"), ["session-given-up"]),
-        (ZOOKEEPER % "sequential", fault("crash: servers, restart_after: 3s", "15s"), []),
+        (ZOOKEEPER % "sequential", fault("crash: servers, restart_after: 5s", "15s"), []),
         (ZOOKEEPER % "curator", fault("crash: servers, restart_after: 5s", "15s"), []),
         (ZOOKEEPER % "kazoo", fault("wipe: servers, restart_after: 1s", "15s"), ["zxid-ahead"]),
         (ZOOKEEPER % "sequential", fault("wipe: servers, restart_after: 1s", "15s"), ["zxid-ahead"]),
@@ -288,10 +287,14 @@ class Watchdog(Fault):
 @pytest.mark.parametrize("fault", ["Stall", "Watchdog"])
 def test_a_users_own_fault_meets_the_deviations_of_what_it_did(fault: str) -> None:
     result = run_with_short_timeout(
-        "zookeeper", f"faults: [{{at: 1s, name: '{__name__}:{fault}', nodes: servers, for: 5s}}]"
+        "vault-cluster", f"faults: [{{at: 1s, name: '{__name__}:{fault}', nodes: leader, for: 12s}}]"
     )
 
-    assert [deviation.name for deviation in result.metrics.facts.end.deviations] == ["session-given-up"]
+    assert [deviation.name for deviation in result.metrics.facts.end.deviations] == ["vault-setup"]
+
+
+def test_a_scenario_may_accept_a_limitation_that_gives_no_warning() -> None:
+    assert run_with_short_timeout("zookeeper", "accept: [session-given-up]").ok
 
 
 class Evict(Watchdog):

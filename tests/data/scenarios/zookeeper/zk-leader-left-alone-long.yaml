@@ -18,7 +18,6 @@ faults:
   - {at: 23s, cut: {from: s3, to: [s1, s2]}, for: 37s}
   - {at: 23s, cut: {from: [s1, s2], to: s3}, for: 37s}
   - {at: 23001ms, crash: [s1, s2], restart_after: 1s}
-accept: [session-given-up]
 preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s
