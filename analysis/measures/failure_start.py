@@ -28,7 +28,7 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from analysis.measures.fault_effects import Impairment
-from analysis.measures.fault_history import FaultHistory, FaultSpan
+from analysis.measures.fault_history import FaultHistory
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline
 from sim.trace.records import FaultStarted, LastContact, LockDeleted, Record, WriteStalled, get_start
@@ -119,7 +119,7 @@ class FailureStartFinder:
         return self._contacts.get((replacement.lost_ns, replacement.old.node))
 
     def _apply_rules(self, replacement: Replacement) -> FailureStart:
-        old, new, lost_ns = replacement
+        old, _, lost_ns = replacement
         impairment = self._timeline.impairments.latest(old.node, lost_ns)
         recent_ns = max(old.since_ns, lost_ns - self._start.recovery_bound_ns)
         request = self._find_deletion(old, recent_ns, lost_ns)
@@ -127,15 +127,30 @@ class FailureStartFinder:
             request = self._find_request_to_leave(old, recent_ns, lost_ns)
         if impairment and impairment.fault and self._explains_loss(impairment, replacement, request):
             # Rule 1. A node that is cut off at 2 s, and still elected at 5 s, fails as a leader at 5 s.
-            failure = FailureStart(max(impairment.from_ns, old.since_ns), impairment.fault)
-            elected_ns = new.since_ns if new else self._timeline.to_ns
-            faults = self._history.select_started(old.since_ns, lost_ns)
-            return _resolve_overlap(failure, impairment, old, elected_ns, faults)
+            failed_ns = max(impairment.from_ns, old.since_ns)
+            return FailureStart(failed_ns, self._find_lasting_cause(impairment.fault, replacement))
         if request:  # rule 2
             return FailureStart(request.at_ns, request)
         if impairment and impairment.from_ns == lost_ns:  # rule 3
             return FailureStart(lost_ns, None)
         return FailureStart(self._find_silence_ns(replacement), None, from_last_contact=True)  # rule 4
+
+    def _find_lasting_cause(self, first: FaultStarted, replacement: Replacement) -> FaultStarted:
+        """Return the fault that began an impairment, unless it had ended and another held the leader down.
+
+        If the servers are down from 10 s to 10.2 s, and the leader is stopped at 10.1 s, the stop is the
+        cause, and the change is a handover. It is still timed from 10 s.
+        """
+        old, new, lost_ns = replacement
+        elected_ns = new.since_ns if new else self._timeline.to_ns
+        cause = None
+        for span in self._history.select_started(first.at_ns, lost_ns):
+            if span.start is first:
+                cause = span
+            hits_leader = span.can_impair and old.node in span.start.targets
+            if cause and hits_leader and span.from_ns <= cause.to_ns < min(span.to_ns, elected_ns):
+                cause = span
+        return cause.start if cause else first
 
     def _explains_loss(
         self, impairment: Impairment, replacement: Replacement, request: FaultStarted | None
@@ -159,27 +174,18 @@ class FailureStartFinder:
     def _has_survived(self, healed_ns: int, contact: LastContact) -> bool:
         """Return whether a leader was in contact again after a disturbance, and kept its role.
 
-        The first messages may be those that depose it. The contact must therefore have lasted until all
-        timers from the disturbance had run out, or until another fault struck.
+        The first messages may be those that depose it, so it must outlast them by an eighth of the longest
+        timer. For a leader that is cut off from 10 s to 30 s:
 
-        For a leader that is cut off from 10 s to 30 s, and deposed at 45 s:
-
-            in contact again                       survived   start
-            never                                  no         10 s
-            from 30 s to 31 s                      no         10 s
-            from 30 s to 40 s                      yes        40 s
-            from 38 s to 40 s                      no         10 s
-            from 30 s until packet loss at 33 s    yes        33 s
+            in contact again   deposed   survived
+            never              45 s      no
+            from 38 s          38.1 s    no
+            from 38 s          45 s      yes
         """
         # TCP can stay silent for long after a partition has healed.
         ends_ns = (to_ns for from_ns, to_ns in contact.silences if from_ns < healed_ns)
         resumed_ns = max([healed_ns, *ends_ns])
-        if contact.contact_ns < healed_ns:
-            return False
-        if contact.contact_ns - resumed_ns > self._start.timer_ns:
-            return True
-        later = self._history.select_started(resumed_ns + 1, contact.at_ns)
-        return any(not span.start.workload_only for span in later)
+        return contact.contact_ns >= healed_ns and contact.at_ns - resumed_ns > self._start.timer_ns // 8
 
     def _was_over(self, fault: FaultStarted, leader: Leader, contact_ns: int) -> bool:
         """Return whether a crash, pause or partition had ended too early to be named for a leader's loss.
@@ -222,41 +228,6 @@ class FailureStartFinder:
         # contact then does not tell when it failed, and the latest fault is the best estimate.
         faults = self._history.select_started(old.since_ns, lost_ns)
         return max((span.from_ns for span in faults if span.can_silence), default=old.since_ns)
-
-
-def _resolve_overlap(
-    failure: FailureStart, impairment: Impairment, old: Leader, elected_ns: int, faults: Sequence[FaultSpan]
-) -> FailureStart:
-    """Return the start of a failure that one fault began, and a second one may have prolonged.
-
-    The first fault explains an election that follows its end by no more than its own duration, as in
-    `_explains_loss`. Otherwise the failure starts with the second fault, if only one qualifies.
-
-    For a leader that is paused from 10 s to 14 s, and crashes at 12 s:
-
-        successor elected   start   cause
-        at 18 s             10 s    the pause
-        at 19 s             12 s    the crash
-    """
-    first = next((span for span in faults if span.start is failure.fault), None)
-    if first is None or not impairment.lasts_until(first.to_ns + 1):
-        return failure
-    if elected_ns - first.to_ns <= first.to_ns - failure.at_ns:
-        return failure
-
-    candidates = []
-    for span in faults:
-        outlasts_first = failure.at_ns <= span.from_ns <= first.to_ns < span.to_ns
-        if outlasts_first and span.can_impair:
-            candidates.append(span)
-    if not candidates:  # the leader stayed down by itself, as after a full disk
-        return failure
-    if len(candidates) > 1:
-        candidates = [span for span in candidates if old.node in span.start.targets]
-    if len(candidates) != 1 or candidates[0].start.intermittent:
-        return FailureStart(failure.at_ns, None)
-    second = candidates[0].start
-    return _resolve_overlap(FailureStart(second.at_ns, second), impairment, old, elected_ns, faults)
 
 
 def _asks_to_leave(fault: FaultStarted, leader: Leader) -> bool:

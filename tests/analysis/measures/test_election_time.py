@@ -254,18 +254,18 @@ def test_an_impairment_that_has_ended_gives_way_only_to_a_later_request_to_leave
     ("events", "onset_ns"),
     [
         pytest.param([LastContact(45, "a", 10)], 10, id="no contact"),
-        pytest.param([LastContact(45, "a", 31)], 10, id="a short contact"),
+        pytest.param([LastContact(45, "a", 31)], 31, id="a short contact"),
         pytest.param([LastContact(45, "a", 40)], 40, id="a long contact"),
-        pytest.param([LastContact(45, "a", 40, ((10, 38),))], 10, id="a late contact"),
+        pytest.param([LastContact(45, "a", 45, ((10, 44),))], 10, id="a late contact"),
         pytest.param([fault(33, 1, "degrade", "a"), LastContact(45, "a", 33)], 33, id="another fault"),
     ],
 )
-def test_a_leader_has_survived_if_its_contact_outlasts_its_timers_or_another_fault_strikes(
+def test_a_leader_has_survived_if_it_keeps_its_role_for_a_while_after_a_contact(
     events: list[Record], onset_ns: int
 ) -> None:
     partition = *isolate_fault(10, "a"), *isolation_ends(30, "a")
 
-    assert lost_at(45, *partition, *events, timer_ns=5).onset_ns == onset_ns
+    assert lost_at(45, *partition, *events, timer_ns=8).onset_ns == onset_ns
 
 
 def test_a_full_disk_impairs_a_leader_when_it_dies_of_it() -> None:
