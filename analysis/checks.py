@@ -188,7 +188,7 @@ def check_run(
         checks.append(check)
 
     for expectation in stated:
-        checks.append(_check_stated(metrics, expectation, built_in))
+        checks.append(_check_stated(metrics, expectation, built_in, stated))
 
     limits_share = any(expectation.limits_share for expectation in stated)
     if limits_share or metrics.facts.start.has_recurring_faults:
@@ -196,9 +196,11 @@ def check_run(
     return checks
 
 
-def _check_stated(metrics: Metrics, expectation: Expectation, built_in: Sequence[CheckResult]) -> CheckResult:
+def _check_stated(
+    metrics: Metrics, expectation: Expectation, built_in: Sequence[CheckResult], stated: Sequence[Expectation]
+) -> CheckResult:
     """Return the check of an entry of `expect:`, which may replace some of the `built_in` checks."""
-    check = check_condition(metrics, expectation)
+    check = check_condition(metrics, expectation, stated=stated)
     # A problem that the user expects no longer fails the run, but the verdict still calls it unsafe.
     is_unsafe = any(default.is_unsafe and _replaces(expectation, default) for default in built_in)
     one_seed_suffices = _can_another_seed_decide(check, expectation, metrics)
@@ -448,8 +450,13 @@ def check_zero(metrics: Metrics, name: str) -> CheckResult:
     return check_condition(metrics, Expectation(name, "==", 0, "0"), "harm")
 
 
-def check_condition(metrics: Metrics, expectation: Expectation, kind: Kind = "expect") -> CheckResult:
-    """Check an expectation against the value that a run observed, and the worst that it could have had."""
+def check_condition(
+    metrics: Metrics, expectation: Expectation, kind: Kind = "expect", stated: Sequence[Expectation] = ()
+) -> CheckResult:
+    """Check an expectation against the value that a run observed, and the worst that it could have had.
+
+    `stated` has all entries of `expect:`, since a limit on handovers exempts them from that on failovers.
+    """
     name = expectation.metric
     observed = metrics.observe(name)
     is_lower_threshold = expectation.operator in (">", ">=") and expectation.demands_presence
@@ -460,7 +467,9 @@ def check_condition(metrics: Metrics, expectation: Expectation, kind: Kind = "ex
         check = check._replace(is_handover=metrics.observe("failover_time") is None)
     if name in TIMES_OF_REPLACEMENT and expectation.is_limit:
         # If a failed leader is never replaced, there is no election to time, but the clients still wait.
-        wait_s = measure_unreplaced_s(metrics.facts)
+        # So they do in a handover, which can fail this limit if it has none of its own, but never meets it.
+        limits_handovers = any(each.metric == "handover_time" and each.is_limit for each in stated)
+        wait_s = measure_unreplaced_s(metrics.facts, name, limits_handovers)
         check = check._replace(wait_s=wait_s)
         is_longest = wait_s > (observed.value if observed else 0)
         if is_longest and wait_s >= expectation.value and not expectation.holds(wait_s):

@@ -161,7 +161,8 @@ class Facts:
         return [fault for fault in self.of(FaultStarted) if fault.category == "daemon"]
 
     @cached_property
-    def _history(self) -> FaultHistory:
+    def history(self) -> FaultHistory:
+        """The faults that hit a node, for looking them up by time."""
         return FaultHistory(self.start, self.faults)
 
     @cached_property
@@ -176,12 +177,12 @@ class Facts:
 
     @cached_property
     def _all_changes(self) -> list[LeaderChange]:
-        return list(find_leader_changes(self.run.records, self.timeline, self._history))
+        return list(find_leader_changes(self.run.records, self.timeline, self.history))
 
     @cached_property
     def outages(self) -> list[Outage]:
         """The periods after the first effective leader in which some client was not served."""
-        return list(find_outages(self.start, self.timeline, self._history, self.leader_changes))
+        return list(find_outages(self.start, self.timeline, self.history, self.leader_changes))
 
     @property
     def ends_in_outage(self) -> bool:
@@ -224,7 +225,7 @@ class Facts:
     def split_brain(self) -> list[SplitBrain]:
         """The split-brain incidents."""
         writes = self.of(WriteReachedStore)
-        return find_split_brain(self.start, self.timeline, self._history, self._all_changes, writes)
+        return find_split_brain(self.start, self.timeline, self.history, self._all_changes, writes)
 
     @property
     def ends_in_split_brain(self) -> bool:

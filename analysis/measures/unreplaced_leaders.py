@@ -14,12 +14,16 @@ from __future__ import annotations
 from bisect import bisect_right
 from operator import attrgetter
 
+from analysis.measures.election_time import select_changes
 from analysis.measures.facts import Facts
 from protocols.api import SECOND
 
 
-def measure_unreplaced_s(facts: Facts) -> float:
-    """Return the longest time for which clients were not served while no leader change was under way."""
+def measure_unreplaced_s(facts: Facts, metric: str, spares_handovers: bool = False) -> float:
+    """Return the clients' longest wait for a leader that `metric` does not time in full.
+
+    That includes a handover, unless it has a limit of its own (`spares_handovers`).
+    """
     if facts.first_leader_ns is None:
         return 0
     # An outage that is partial on the whole can still include a time without any effective leader.
@@ -30,16 +34,24 @@ def measure_unreplaced_s(facts: Facts) -> float:
     longest_ns = 0
     for from_ns, to_ns in periods:
         if facts.first_leader_ns <= from_ns < end_ns:
-            longest_ns = max(longest_ns, _measure_wait_ns(facts, max(from_ns, 0), to_ns))
+            wait_ns = _measure_wait_ns(facts, metric, spares_handovers, max(from_ns, 0), to_ns)
+            longest_ns = max(longest_ns, wait_ns)
     return longest_ns / SECOND
 
 
-def _measure_wait_ns(facts: Facts, from_ns: int, to_ns: int) -> int:
-    """Return how much of a period had passed when a leader change began, which is timed from there."""
+def _measure_wait_ns(facts: Facts, metric: str, spares_handovers: bool, from_ns: int, to_ns: int) -> int:
+    """Return how long clients waited in a period until a leader change ended, or 0 if a limit times that."""
     changes = facts.leader_changes
     index = bisect_right(changes, from_ns, key=attrgetter("to_ns"))
     if index == len(changes) or changes[index].onset_ns >= to_ns:
         return to_ns - from_ns
-    wait_ns = changes[index].onset_ns - from_ns
-    # A failed request counts from when it was sent, which can be up to a timeout before the leader failed.
-    return wait_ns if wait_ns > facts.start.client_timeout_ns else 0
+    change = changes[index]
+    # A failed request counts from when it was sent, which can be up to a timeout before anything was wrong.
+    if 0 < change.onset_ns - from_ns <= facts.start.client_timeout_ns:
+        earlier = facts.history.select_started(from_ns, change.onset_ns)
+        from_ns = earlier[0].from_ns if earlier else change.onset_ns
+    is_timed = spares_handovers or bool(select_changes([change], metric))
+    if is_timed and from_ns >= change.onset_ns:
+        return 0
+    end_ns = change.new.since_ns if change.new and metric == "election_time" else change.to_ns
+    return min(end_ns, to_ns) - from_ns

@@ -45,6 +45,7 @@ class FailureSignature:
         extended: Whether the scenario has a fault or workload of the user's, which may be what raises.
         period_ns: For an outage, the times between which it must begin. It must also fail the `condition`.
         needs_unfenced: Whether it is a failure only if no store checks fencing tokens.
+        stated: All entries of `expect:`, of which one may narrow the `condition`.
     """
 
     name: str
@@ -54,6 +55,7 @@ class FailureSignature:
     extended: bool = False
     period_ns: tuple[float, float] | None = None
     needs_unfenced: bool = False
+    stated: tuple[Expectation, ...] = ()
 
     @property
     def is_bug(self) -> bool:
@@ -109,7 +111,7 @@ class FailureSignature:
             return _outage_at(metrics.facts.outages, self.condition, *self.period_ns)
         if self.needs_unfenced and metrics.facts.start.has_fenced_store:
             return None
-        check = check_condition(metrics, self.condition)
+        check = check_condition(metrics, self.condition, stated=self.stated)
         return run.records[-1].at_ns if check.outcome == "failed" else None
 
 
@@ -206,7 +208,7 @@ def signature_of(result: Result, finding: Finding) -> FailureSignature:
         limit = finding.fields["expected"]
         stated = (each for each in result.expect or () if (each.name, each.text) == (name, limit))
         unmet = next(stated, Expectation(name, "==", 0, "0"))
-        return FailureSignature(unmet.metric, unmet)
+        return FailureSignature(unmet.metric, unmet, stated=tuple(result.expect or ()))
     if metric == "longest_outage":
         threshold = finding.fields["threshold"]
         shorter = Expectation(metric, "<", threshold, f"< {threshold}s")

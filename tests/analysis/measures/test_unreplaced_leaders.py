@@ -37,7 +37,7 @@ def test_a_quick_failover_does_not_hide_an_earlier_wait() -> None:
     faults = "{at: 2s, partition: [leader, r1], for: 10s}, {at: 12s, crash: leader}"
     result = leadersim.run(load(faults, "workload=external-store", "expect.election_time=< 5s"))
 
-    assert list_expected(result.verdict)[0].observed == pytest.approx(10, abs=0.1)
+    assert list_expected(result.verdict)[0].observed == pytest.approx(13.5, abs=0.1)
 
 
 def test_short_waits_do_not_make_up_for_long_ones() -> None:
