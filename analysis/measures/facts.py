@@ -20,7 +20,7 @@ from analysis.measures.election_time import LeaderChange, find_leader_changes
 from analysis.measures.fault_history import FaultHistory, FaultSpan, ListedFault, fault_spans, list_faults
 from analysis.measures.interruptions import Interruption
 from analysis.measures.leaderships import Leadership, find_leaderships
-from analysis.measures.outages import Outage, find_outages, find_recovery_timeouts
+from analysis.measures.outages import Outage, find_outages, find_recovery_timeouts, find_surplus
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
 from analysis.measures.timeline import Interval, Timeline, build_timeline
 from protocols.api import MS
@@ -199,7 +199,11 @@ class Facts:
         ends_ns.append(timeline.to_ns if self.first_leader_ns is None else self.first_leader_ns)
         if self.outages:
             ends_ns.append(self.outages[-1].to_ns)
-        return measure_downtime_ns(timeline, self.availability.to_ns, min(max(ends_ns), timeline.to_ns))
+        end_ns = min(max(ends_ns), timeline.to_ns)
+        downtime_ns = measure_downtime_ns(timeline, self.availability.to_ns, end_ns)
+        for from_ns, to_ns in find_surplus(self.start, timeline).items():
+            downtime_ns -= measure_downtime_ns(timeline, from_ns, min(to_ns, end_ns))
+        return downtime_ns
 
     @cached_property
     def recovery_timeouts(self) -> list[Interval]:

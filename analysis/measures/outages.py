@@ -89,7 +89,7 @@ def find_outages(
     # A stall is dated from the start of its write, which may be that much earlier than the fault.
     margin_ns = start.client_timeout_ns
     was_healthy = True  # whether the run was free of outages until the first fault
-    for from_ns, end_ns in _select_outages(timeline, start.client_timeout_ns):
+    for from_ns, end_ns in _select_outages(start, timeline):
         if from_ns > counted_until_ns:
             return
         to_ns = timeline.to_ns if end_ns is None else end_ns
@@ -155,6 +155,7 @@ class _UnservedPeriod:
     to_ns: int | None = None
     lacks_leader: bool = False
     has_failures: bool = False
+    is_only_slow: bool = True  # whether requests or writes were late, and nothing else was wrong
 
 
 def _select_measured(timeline: Timeline) -> Iterable[Moment]:
@@ -175,18 +176,38 @@ def _find_unserved_periods(timeline: Timeline) -> list[_UnservedPeriod]:
             if not is_open:
                 periods.append(_UnservedPeriod(moment.at_ns))
             periods[-1].lacks_leader |= moment.reached < 1
-            periods[-1].has_failures |= (
-                moment.served < moment.reached or moment.reason is OutageReason.STALLED
-            )
+            is_stalled = moment.reason is OutageReason.STALLED
+            periods[-1].has_failures |= moment.served < moment.reached or is_stalled
+            periods[-1].is_only_slow &= moment.reached == 1 or is_stalled
         elif is_open:
             periods[-1].to_ns = moment.at_ns
     return periods
 
 
-def _select_outages(timeline: Timeline, timeout_ns: int) -> Iterator[tuple[int, int | None]]:
+def find_surplus(start: RunStarted, timeline: Timeline) -> dict[int, int]:
+    """Return the start and the end of the late requests that follow a whole `duration` of their like.
+
+    A watch of 60 s must not triple what steady packet loss costs a scenario of 20 s. Once the faults no
+    longer change, late requests therefore count for one `duration`, from the first. Time without a leader
+    always counts, and so does everything in a run that never became healthy.
+    """
+    changed_ns = timeline.changed_ns
+    periods = [(each, each.to_ns) for each in _find_unserved_periods(timeline) if each.to_ns is not None]
+    first_ns = next((max(changed_ns, each.from_ns) for each, to_ns in periods if to_ns > changed_ns), None)
+    if first_ns is None or timeline.to_ns >= timeline.watched_ns + start.recovery_bound_ns:
+        return {}
+    last_ns = first_ns + start.duration_ns
+    return {each.from_ns: to_ns for each, to_ns in periods if each.is_only_slow and each.from_ns > last_ns}
+
+
+def _select_outages(start: RunStarted, timeline: Timeline) -> Iterator[tuple[int, int | None]]:
     """Yield the start of each outage, and its end or None."""
+    timeout_ns = start.client_timeout_ns
+    surplus = find_surplus(start, timeline)
     merged: list[_UnservedPeriod] = []
     for period in _find_unserved_periods(timeline):
+        if period.from_ns in surplus:
+            continue
         last = merged[-1] if merged and period.has_failures else None
         if last and last.to_ns is not None and period.from_ns - last.to_ns < timeout_ns:
             last.to_ns = period.to_ns
@@ -201,7 +222,7 @@ def _select_outages(timeline: Timeline, timeout_ns: int) -> Iterator[tuple[int, 
 
 def find_ongoing_outage_ns(start: RunStarted, timeline: Timeline) -> int | None:
     """Return when the outage began in which the run ends, even if it began too late to count, or None."""
-    for from_ns, to_ns in _select_outages(timeline, start.client_timeout_ns):
+    for from_ns, to_ns in _select_outages(start, timeline):
         if to_ns is None:
             return from_ns
     return None

@@ -48,6 +48,7 @@ from sim.trace.records import (
     Record,
     Resumed,
     find_end_of_watch_ns,
+    find_last_fault_change_ns,
     get_start,
 )
 
@@ -114,6 +115,7 @@ class _Replay:
         releases = find_releases(records)
         self._end_ns: int = records[-1].at_ns
         self._watched_ns = find_end_of_watch_ns(records)
+        self._changed_ns = find_last_fault_change_ns(records) or 0
         self._cluster = ClusterState(get_start(records))  # who runs, who leads, and which links are cut
         self._succession = Succession(self._cluster, releases)  # who replaced whom
         self._effects = FaultEffects(self._cluster, self._measure_reach)  # which fault did what
@@ -193,6 +195,7 @@ class _Replay:
             self._end_ns,
             moments,
             watched_ns=self._watched_ns,
+            changed_ns=self._changed_ns,
             replacements=self._succession.replacements,
             releases=self._succession.releases,
             impairments=self._effects.impairments,
@@ -213,6 +216,7 @@ class Timeline:
         moments: The states in time order. The last one holds when the run ends.
         watched_ns: The outages and leader changes that begin by this time count. After it, the run only
             finishes what has begun.
+        changed_ns: When a fault last began or ended, or 0 without faults.
         replacements: The leaders that were replaced, or were due to be when the run ended.
         releases: The times that a lock was released on purpose.
         impairments: When each contender was impaired.
@@ -226,6 +230,7 @@ class Timeline:
     to_ns: int
     moments: list[Moment]
     watched_ns: int
+    changed_ns: int
     replacements: list[Replacement]
     releases: list[LockRelease]
     impairments: Impairments

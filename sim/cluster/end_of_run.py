@@ -39,7 +39,8 @@ class RunEnd:
         5 s n1 paused   9 s n2 elected   20 s `duration`   35 s n1 resumes, and writes   43 s end
 
     *Healthy* means that a leader serves, no election is due, no write of a former leader is under way, and no
-    request has failed for two client timeouts.
+    client is failing. Each has either had no failure for two client timeouts, or was served for most of the
+    time since the faults last changed.
 
     Much harm is done when a fault ends, so the run waits for that too. Raft's extension may be only 3 s, so
     it waits up to another `duration` longer. A fault that ends even later is treated as permanent.
@@ -132,9 +133,13 @@ class RunEnd:
             return True
         failures = process.failures
         timeout_ns = world.scenario.client_timeout_ns
-        # A request that is sent within one timeout after an outage can prolong it, and takes another to fail.
-        if failures.is_failing() or failures.was_failing_after(world.now - 2 * timeout_ns):
+        if failures.is_failing():
             return False
+        # A request that is sent within one timeout after an outage can prolong it, and takes another to fail.
+        if failures.was_failing_after(world.now - 2 * timeout_ns):
+            # Under steady packet loss that may never stop. It is no outage to wait for if it mostly works.
+            changed_ns = find_last_fault_change_ns(world.trace.events) or 0
+            return failures.was_mostly_served(changed_ns) and not failures.has_slow_request(world.now)
         # An outage is dated from when its first request was sent. To wait for later requests too would keep a
         # healthy run going for as long as all its requests are a little slow.
         sent_by_ns = max(watched_ns, self._elected_ns + timeout_ns)

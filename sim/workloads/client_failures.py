@@ -32,7 +32,7 @@ class ClientFailures:
         self._timeout_ns = world.scenario.client_timeout_ns
         self._period = _Period()
         self._open: dict[int, tuple[int, _Period]] = {}  # when each request was sent, the oldest first
-        self._recovered_ns: int | None = None  # when the last `ClientFailed` was recorded
+        self._records: list[ClientFailed] = []
         self._listeners = world.trace.of_node(client)
         self._listeners["paused"].append(self.interrupt)
         self._listeners["crashed"].append(self._on_crash)
@@ -62,9 +62,16 @@ class ClientFailures:
 
         A failure that still lasts does not count here; see `is_failing`.
         """
-        if self._recovered_ns is not None and self._recovered_ns > at_ns:
+        if self._records and self._records[-1].at_ns > at_ns:
             return True
         return any(self._world.now - sent_ns > self._timeout_ns for sent_ns, _ in self._open.values())
+
+    def was_mostly_served(self, since_ns: int) -> bool:
+        """Return whether the failures that have ended took less than half of the time since `since_ns`."""
+        # A period is recorded again if an earlier request turns out to have failed too.
+        periods = {record.until_ns: max(since_ns, record.since_ns) for record in self._records}
+        failing_ns = sum(max(0, to_ns - from_ns) for to_ns, from_ns in periods.items())
+        return 2 * failing_ns < self._world.now - since_ns
 
     def has_slow_request(self, sent_by_ns: int) -> bool:
         """Return whether a request that followed the last timely success has waited a tenth of the timeout.
@@ -107,4 +114,4 @@ class ClientFailures:
         if period.failed_ns is not None and period.end_ns is not None:
             record = ClientFailed(self._world.now, self._client, period.failed_ns, period.end_ns)
             self._world.trace.add_observation(record)
-            self._recovered_ns = self._world.now
+            self._records.append(record)
