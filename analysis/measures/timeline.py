@@ -150,6 +150,7 @@ class _Replay:
         cluster.raise_fence(stalled)  # a store that has seen a new leader's token refuses the older ones
         effective = cluster.effective_leaders(stalled)
         reached = self._measure_reach(at_ns, stalled)
+        self._late.note_leader(bool(reached or (stalled and self._measure_reach(at_ns))))
         served = self._subtract_failing(reached, effective)
         return Moment(
             at_ns,

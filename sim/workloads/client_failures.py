@@ -17,6 +17,7 @@ class _Period:
 
     failed_ns: int | None = None
     end_ns: int | None = None
+    last_failure: tuple[int, ...] = ()  # as in `ClientFailed`
 
 
 class ClientFailures:
@@ -33,6 +34,7 @@ class ClientFailures:
         self._period = _Period()
         self._open: dict[int, tuple[int, _Period]] = {}  # when each request was sent, the oldest first
         self._records: list[ClientFailed] = []
+        self._last_ended = (0, 0)  # when the request that ended last was sent, and when it ended
         self._listeners = world.trace.of_node(client)
         self._listeners["paused"].append(self.interrupt)
         self._listeners["crashed"].append(self._on_crash)
@@ -49,9 +51,12 @@ class ClientFailures:
             return
         sent_ns, period = self._open.pop(serial)
         if is_ok and now_ns - sent_ns <= self._timeout_ns:
+            if not self._open and sent_ns - self._last_ended[1] > self._timeout_ns:
+                self._period.last_failure = self._last_ended
             self._end_period(now_ns)
         else:
             self._fail(sent_ns, period)
+        self._last_ended = sent_ns, now_ns
 
     def is_failing(self) -> bool:
         """Return whether a request has failed since the last timely success."""
@@ -112,6 +117,7 @@ class ClientFailures:
     def _record(self, period: _Period) -> None:
         """Record a period once it has both ended and a failure. Either may be known first."""
         if period.failed_ns is not None and period.end_ns is not None:
-            record = ClientFailed(self._world.now, self._client, period.failed_ns, period.end_ns)
+            times_ns = period.failed_ns, period.end_ns
+            record = ClientFailed(self._world.now, self._client, *times_ns, period.last_failure)
             self._world.trace.add_observation(record)
             self._records.append(record)
