@@ -145,7 +145,11 @@ class Bounds:
             case "clock_error" if bound.compares_clocks or clock.has_stepped:
                 return clock.worst_error_ns()
             case "pause":
-                return self._measure_longest_pause(node)
+                # A backlog makes timers late too. But where no pause at all is tolerated, one of 20 µs must
+                # not excuse a bug.
+                backlog_ns = self._world.nodes[node].longest_backlog_ns
+                is_long = 10 * backlog_ns > self._world.scenario.client_timeout_ns
+                return max(self._measure_longest_pause(node), backlog_ns if is_long else 0)
         return 0
 
     def _list_others(self, bound: Bound, worst_node: str) -> tuple[str, ...]:

@@ -31,18 +31,28 @@ class Cpu:
         self._factor = factor
         self._held = False  # a piece of work ended during a pause
         self._generation = 0  # a crash raises it, which voids the call that is still in the kernel's queue
-        self._waiting: deque[Callable[[], None]] = deque()
+        self._waiting: deque[tuple[int, Callable[[], None]]] = deque()  # each with its time of arrival
+        self._longest_wait_ns = 0
         self._on_saturated = on_saturated
         self._busy_since_ns = self._next_report_ns = 0
         self._arrivals: Counter[type] = Counter()
 
+    @property
+    def longest_wait_ns(self) -> int:
+        """The longest time for which a message or timer has waited while the processor was slowed down."""
+        if self._factor <= 1 or not self._waiting:
+            return self._longest_wait_ns
+        return max(self._longest_wait_ns, self._kernel.now - self._waiting[0][0])
+
     def set_speed(self, service: Sampler | None, factor: float) -> None:
         """Set the service time of work that starts from now on. None means no delay."""
+        self._longest_wait_ns = self.longest_wait_ns
         self._service = service
         self._factor = factor
 
     def clear(self) -> None:
         """Discard all queued work, because the process has crashed."""
+        self._longest_wait_ns = self.longest_wait_ns
         self._waiting.clear()
         self._held = False
         self._generation += 1
@@ -50,7 +60,7 @@ class Cpu:
     def add(self, work: Callable[[], None], kind: type) -> None:
         """Append `work` to the queue. `kind` is the class of the message or timer that it handles."""
         now_ns = self._kernel.now
-        self._waiting.append(work)
+        self._waiting.append((now_ns, work))
         if len(self._waiting) == 1:
             self._busy_since_ns = now_ns
             self._next_report_ns = now_ns + SECOND
@@ -77,7 +87,8 @@ class Cpu:
         if self._is_paused():
             self._held = True
             return
-        work = self._waiting.popleft()
+        self._longest_wait_ns = self.longest_wait_ns
+        _, work = self._waiting.popleft()
         if self._waiting:
             self._begin()
         work()

@@ -526,6 +526,11 @@ class Node:
         check_result(timer.callback())
         self.check_leadership()
 
+    @property
+    def longest_backlog_ns(self) -> int:
+        """The longest time for which the fault `slow` has held up a message or a timer."""
+        return 0 if self._cpu is None else self._cpu.longest_wait_ns
+
     def set_service_time(self, service: Sampler | None, factor: float = 1) -> None:
         """Handle messages and timers serially, each taking a draw of `service` times `factor`."""
         if self._cpu is not None:
