@@ -70,6 +70,11 @@ class Seed:
         """Return a new stream with this name, positioned at its start."""
         return Stream(self.key(name))
 
+    def deal(self, name: str, items: Sequence[T]) -> T:
+        """Return a random item. With five items, the seeds 0 to 4 get each once, and so do 5 to 9."""
+        hand, turn = divmod(self.value, len(items))
+        return Seed(hand).stream(name).sample(items, len(items))[turn]
+
     def streams(self, names: Sequence[str]) -> dict[str, Stream]:
         """Return many new streams. Drawing their first words together is faster."""
         keys = self.keys(name_keys(names))
