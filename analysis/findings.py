@@ -14,7 +14,7 @@ from analysis.formatting import format_instant, format_seconds, format_value
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
 from analysis.measures.facts import Facts
-from analysis.measures.late_writes import has_cancelled_late_work, was_replaced_while_absent
+from analysis.measures.late_writes import was_replaced_while_absent
 from analysis.measures.metrics import METRICS, Metrics, anomaly_metric, format_metric
 from analysis.measures.outage_reasons import OutageReason
 from analysis.measures.outages import find_ongoing_outage_ns
@@ -304,8 +304,6 @@ def _find_avoided_late_writes(metrics: Metrics) -> Iterator[Finding]:
         return
     if facts.start.fenced and was_replaced_while_absent(facts):
         yield Finding("fencing-needed")
-    if not facts.start.fenced and has_cancelled_late_work(facts):
-        yield Finding("work-cancelled")
 
 
 def bound_fields(protocol: str, row: Row) -> dict[str, str]:

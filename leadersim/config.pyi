@@ -549,7 +549,7 @@ class DistributedLock(_Workload):
         r"""the leader holds a lock; anomalies: overlapping holders, lost updates, missed notifications
 
         Args:
-            hold: Time spent in the critical section, drawn uniformly from this range. A holder that learns that it has lost the lock before this time is up leaves at once, without writing.
+            hold: Time spent in the critical section, drawn uniformly from this range. A holder stays for this time and then writes, even if it has lost the lock in the meantime.
             gap: Time before a node that still holds the lock enters the critical section again.
             resign: Release the lock after each critical section. This works only for clients of a lock service. With other protocols, such as raft and kubernetes, the leader keeps the lock.
             notification_timeout: A lock that stays free for longer than this counts as a missed notification (missed_notifications). After a deliberate release, waiting nodes get extra time to poll for the lock. Must be longer than gap; set it above the failover time.

@@ -11,7 +11,7 @@ from math import inf
 from typing import NamedTuple
 
 from analysis.measures.facts import Facts
-from sim.trace.records import Crashed, LinksCut, LinksHealed, Paused, WorkCancelled
+from sim.trace.records import Crashed, LinksCut, LinksHealed, Paused
 
 
 class LeaderAbsence(NamedTuple):
@@ -70,12 +70,3 @@ def _find_absence(facts: Facts, node: str, from_ns: int, to_ns: float) -> Leader
         if successor.node != node and from_ns < successor.from_ns < to_ns:
             return LeaderAbsence(from_ns, successor.from_ns, to_ns)
     return None
-
-
-def has_cancelled_late_work(facts: Facts) -> bool:
-    """Return whether a leader cancelled work that would have ended after its successor's election."""
-    for work in facts.of(WorkCancelled):
-        others = (leadership for leadership in facts.leaderships if leadership.node != work.node)
-        if any(other.from_ns <= work.due_ns and other.to_ns >= work.at_ns for other in others):
-            return True
-    return False

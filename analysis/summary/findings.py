@@ -38,8 +38,6 @@ def _is_redundant(finding: Finding, found: Sequence[Finding], runs: Runs) -> boo
         return any(other.metric == VIOLATION_PREFIX + "election_safety" for other in found)
     if finding.code == "fencing-needed":
         return bool(runs.runs_with("rejected_writes"))
-    if finding.code == "work-cancelled":
-        return bool(runs.runs_with("stale_writes"))
     if finding.code == "failover-impossible":  # only the most common reason is shown
         reasons = (other for other in found if other.code == finding.code)
         return finding is not max(reasons, key=lambda other: other.fields.get("runs", 1))

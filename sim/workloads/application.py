@@ -8,7 +8,7 @@ the work or while the request is in the network, where TCP may keep it for the l
 
 from __future__ import annotations
 
-from collections import deque
+from collections import Counter, deque
 from collections.abc import Callable, Iterator
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
@@ -17,7 +17,7 @@ from protocols.api import Handler, Host, NodeId, Outcome, Reply, Request
 from sim.errors import CannotBeFenced
 from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Sampler
-from sim.trace.records import WorkCancelled, WritePending
+from sim.trace.records import WritePending
 from sim.workloads.connection_pool import ConnectionPool
 from sim.workloads.registry import RESOURCE
 from sim.workloads.resource import (
@@ -62,6 +62,7 @@ class StoreRequests:
         self.pool = ConnectionPool(node, self.on_reply, max(retry_ns, patience_ns))
         self._number = node.incarnation * REQUEST_IDS_PER_INCARNATION
         self._pending: dict[int, _Call] = {}
+        self.awaits_replies = True  # otherwise a request is sent once, and its reply is ignored
         self._retry_ns = retry_ns
         self.retry_budget = inf  # the most retries in any period of `retry_ns`; the others wait their turn
         self._retried_ns: deque[int] = deque()
@@ -96,10 +97,11 @@ class StoreRequests:
         self._node.trace.emit("store_requested", self._node.name, self._number + 1, within_ns)
 
     def _send(self, request: StoreWrite | StoreRead, then: OnReply, patience_ns: int | None = None) -> None:
-        self._node.trace.emit("store_requested", self._node.name, request.number, 0, patience_ns)
-        deadline_ns = None if patience_ns is None else self._node.now + patience_ns
-        self._pending[request.number] = _Call(request, then, deadline_ns)
-        self._retries.add(self._retry_ns, request.number)
+        if self.awaits_replies:
+            self._node.trace.emit("store_requested", self._node.name, request.number, 0, patience_ns)
+            deadline_ns = None if patience_ns is None else self._node.now + patience_ns
+            self._pending[request.number] = _Call(request, then, deadline_ns)
+            self._retries.add(self._retry_ns, request.number)
         self.pool.send(RESOURCE, request)
 
     def on_reply(self, source: NodeId, reply: StoreReply) -> None:
@@ -159,24 +161,20 @@ class Application:
         self.handlers: dict[type, Handler] = {}
         durations = Sampler(work, world.seed.key(f"{node.name} work"))
         self._work_durations = None if work == Constant(0) else durations
-        self._work: TimerQueue[Callable[[], None]] = TimerQueue(self.host, "work", lambda then: then())
+        self._work: TimerQueue[tuple[Callable[[], None], int]] = TimerQueue(self.host, "work", self._end_work)
+        self._stops = 0  # how often the node has stepped down
+        self._at_work: Counter[int] = Counter()  # the pieces of work in progress, by `_stops` at their start
 
     def start(self, term: int) -> None:
         """Called when the node starts to believe that it leads."""
 
     def stop(self) -> None:
-        """Called when the node learns that it no longer leads. Cancels the work that is not yet due.
+        """Called when the node learns that it no longer leads.
 
-        Work that came due during a pause has passed its leadership check, and is finished. Otherwise it would
-        matter whether the node happens to handle its timers or its messages first when it resumes.
+        Work in progress has passed its leadership check, so it is finished, but nothing awaits its result.
         """
-        self._work.fire_due()
-        if (last_due_ns := self._work.last_due_ns) is not None:
-            node = self.node
-            remaining_ns = last_due_ns - self.host.now()
-            node.trace.add_observation(WorkCancelled(node.now, node.name, node.now + remaining_ns))
+        self._stops += 1
         self.calls.cancel_all()
-        self._work.cancel_all()
 
     def read_wall_ns(self) -> int:
         """Return the wall clock, without what it has gained or lost by drift in the warm-up.
@@ -195,9 +193,22 @@ class Application:
         """Call `then` after the duration of one piece of work, on the local clock."""
         duration_ns = 0 if self._work_durations is None else self._work_durations.draw()
         if duration_ns:
-            self._work.add(duration_ns, then)
+            self._at_work[self._stops] += 1
+            self._work.add(duration_ns, (then, self._stops))
         else:
             then()
+
+    @property
+    def has_late_work(self) -> bool:
+        """Whether work is in progress that began before the node last stepped down."""
+        return any(count and stops < self._stops for stops, count in self._at_work.items())
+
+    def _end_work(self, work: tuple[Callable[[], None], int]) -> None:
+        then, stops = work
+        self._at_work[stops] -= 1
+        self.calls.awaits_replies = stops == self._stops
+        then()
+        self.calls.awaits_replies = True
 
     def answer(self, request: Request, outcome: Outcome, value: object = None, term: int = -1) -> None:
         """Reply to a client. Omit `term` if the node did not serve the request."""
@@ -211,6 +222,7 @@ class Applications:
         self._world = world
         self._create = create
         self._running: dict[str, Application] = {}
+        self._terms: dict[str, int] = {}  # in which each node last led
         listen = world.trace.listen
         listen("started", self._on_started)
         listen("led", self._on_led)
@@ -233,6 +245,7 @@ class Applications:
                 f"{self._world.protocol.name} leads without a term, so its writes cannot be fenced; "
                 "set workload.fenced=false, or pass a term to `host.lead`"
             )
+        self._terms[name] = term
         application.start(term)
 
     def _on_followed(self, name: str, reason: str) -> None:
@@ -246,6 +259,10 @@ class Applications:
         world = self._world
         for name in world.contenders:
             node = world.nodes[name]
+            if name in self._running and self._running[name].has_late_work:
+                pending = WritePending(world.now, RESOURCE, name, node.terms.rank(name, self._terms[name]))
+                if would_be_stale(world, pending):
+                    yield pending
             writes = {  # a write that was retried is on several connections
                 (peer, payload.number): payload
                 for peer, payload in list_in_flight(world, name)

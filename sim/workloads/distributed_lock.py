@@ -39,8 +39,8 @@ class Parameters:
     hold: tuple[int, int] = parameter(
         (100 * MS, 100 * MS),
         "duration_range",
-        "Time spent in the critical section, drawn uniformly from this range. A holder that learns that it "
-        "has lost the lock before this time is up leaves at once, without writing.",
+        "Time spent in the critical section, drawn uniformly from this range. A holder stays for this time "
+        "and then writes, even if it has lost the lock in the meantime.",
         0,
     )
     gap: int = parameter(
@@ -95,16 +95,18 @@ class Holder(Application):
         self._releases = parameters.resign and world.protocol.releases_lock
         self._next = self.host.timer("next section", self._check)
         self._visit = node.incarnation * VISITS_PER_INCARNATION
+        self._visit_at_work: int | None = None
 
     def start(self, term: int) -> None:
         """Schedule the first entry immediately."""
         self._next.set(0)
 
     def stop(self) -> None:
-        """Leave the critical section, without writing unless its time was already up."""
+        """Begin no further visit, and end this one unless its work is in progress."""
         self._next.cancel()
         super().stop()
-        self._checker.leave(self.host.id, self._visit)
+        if self._visit_at_work != self._visit:
+            self._checker.leave(self.host.id, self._visit)
 
     def _check(self) -> None:
         term = self.node.leads()
@@ -116,10 +118,17 @@ class Holder(Application):
     def _on_entered(self, term: int, visit: int, reply: StoreReply) -> None:
         if reply.accepted and reply.result is not None:
             # Leadership is not checked again before the write, although the node may be paused meanwhile.
-            leave = "leave", visit, reply.result
-            self.work(lambda: self.calls.write(term, leave, lambda reply: self._on_left()))
+            self._visit_at_work = visit
+            self.work(lambda: self._write(term, visit, reply.result))
         else:
             self._next.set(self._parameters.gap)
+
+    def _write(self, term: int, visit: int, version: object) -> None:
+        self.calls.write(term, ("leave", visit, version), lambda reply: self._on_left())
+        if self.calls.awaits_replies:
+            self._visit_at_work = None
+        else:  # the lock is lost, so the write is not retried
+            self._checker.leave(self.host.id, visit)
 
     def _on_left(self) -> None:
         self._next.set(self._parameters.gap)  # `stop` cancels it if leadership ends first
@@ -187,6 +196,7 @@ class SectionChecker(AnomalyChecker):
         self._was_released = False
         world.trace.listen("followed", self._on_followed)
         world.trace.listen("released", self._on_released)
+        world.trace.listen("crashed", self._on_crashed)
 
     def on_write(self, resource: NodeId, node: NodeId, term: int, action: Action, result: int | None) -> None:
         """Check an entry, or a write that replaced version `result` and ended a visit."""
@@ -227,6 +237,9 @@ class SectionChecker(AnomalyChecker):
             self.leave(node, last_possible_visit)
         if node == self._holder:
             self._free_since = self.world.now
+
+    def _on_crashed(self, node: NodeId) -> None:
+        self._inside.pop(node, None)  # it may have lost the lock earlier, and still have been at work
 
     def _on_released(self, node: NodeId) -> None:
         self._was_released |= node == self._holder

@@ -62,9 +62,6 @@ class Writer(Application):
         """Schedule the first write immediately."""
         self._next.start()
 
-    def stop(self) -> None:
-        """Let a write in progress finish, because it has already passed the leadership check."""
-
     def _check(self) -> None:
         """Check leadership, then write when the work is done."""
         term = self.node.leads()

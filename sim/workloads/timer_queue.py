@@ -30,7 +30,7 @@ class TimerQueue(Generic[T]):
         self._is_needed = is_needed
         self._due: list[tuple[int, int, T]] = []  # a heap, ordered by local time and then by insertion
         self._sequence = 0
-        self._timer = host.timer(name, self.fire_due)
+        self._timer = host.timer(name, self._fire_due)
 
     def add(self, after_ns: int, item: T) -> None:
         """Schedule the callback for `item` after `after_ns` on the local clock."""
@@ -39,17 +39,7 @@ class TimerQueue(Generic[T]):
         if self._due[0][1] == self._sequence:
             self._timer.set(after_ns)
 
-    def cancel_all(self) -> None:
-        """Cancel all scheduled callbacks."""
-        self._due.clear()
-        self._timer.cancel()
-
-    @property
-    def last_due_ns(self) -> int | None:
-        """The local time of the last deadline, or None if nothing is scheduled."""
-        return max((at_ns for at_ns, _, _ in self._due), default=None)
-
-    def fire_due(self) -> None:
+    def _fire_due(self) -> None:
         """Call back for the items whose deadline has come."""
         due = self._due
         now = self._host.now()

@@ -106,9 +106,9 @@ def test_all_anomalies_are_documented_and_belong_to_a_workload() -> None:
 
 
 def test_two_holders_of_an_unfenced_lock_fail_the_run_even_without_a_stale_write() -> None:
-    """The first holder is paused inside the critical section, and abandons its write when it resumes."""
+    """The first holder is paused inside the critical section, and is killed before it can write."""
     protocol, workload = {"name": "lease", "timeout": "2s"}, {"name": "distributed-lock", "hold": "60s"}
-    faults = [{"at": "1s", "pause": "leader", "for": "5s"}]
+    faults = [{"at": "1s", "pause": "leader", "for": "5s"}, {"at": "5s", "crash": "followers"}]
 
     result = run(
         {"warm_up": "auto", "duration": "8s", "protocol": protocol, "workload": workload, "faults": faults}

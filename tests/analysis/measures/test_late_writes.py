@@ -20,12 +20,12 @@ def test_work_that_came_due_in_a_pause_is_finished(protocol: str) -> None:
     assert all(leadersim.run(scenario, seed=seed).metrics["stale_writes"] for seed in range(6))
 
 
-@pytest.mark.parametrize(("hold", "has_warning"), [("1min", True), ("10ms", False)])
-def test_a_result_says_if_cancelled_work_would_have_been_late(hold: str, has_warning: bool) -> None:
+@pytest.mark.parametrize(("hold", "overlaps"), [("1min", True), ("10ms", False)])
+def test_a_holder_that_loses_its_lock_finishes_its_work(hold: str, overlaps: bool) -> None:
     lock = f"workload={{name: distributed-lock, hold: [{hold}, {hold}], gap: 1ms, resign: false}}"
     scenario = load("{at: 2s, partition: [leader, servers]}", lock, "warm_up=1s", "duration=8s")
 
-    assert ("work-cancelled" in list_codes(leadersim.run(scenario))) == has_warning
+    assert bool(leadersim.run(scenario).metrics["anomalies.two_in_critical_section"]) == overlaps
 
 
 @pytest.mark.parametrize("length", [", for: 10s", ", for: 60s", ""])

@@ -120,11 +120,8 @@ def test_work_of_random_duration_finishes_at_its_own_time() -> None:
     assert 900 < sum(lengths) / 200 < 1100  # a mean of 1000 and a standard error of 41
 
 
-def test_dropped_work_is_not_done() -> None:
-    done = worked((0, 2000), 200, drop_at_ms=1100)
-
-    assert 0 < len(done) < 200
-    assert max(time for _, time in done) <= 1100
+def test_work_is_finished_after_the_leader_has_stepped_down() -> None:
+    assert worked((0, 2000), 200, drop_at_ms=1100) == worked((0, 2000), 200)
 
 
 # Calls -------------------------------------------------------------------------------------------
