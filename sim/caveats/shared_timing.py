@@ -16,13 +16,15 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from math import inf
-from typing import NamedTuple
+from typing import TYPE_CHECKING, NamedTuple
 
 from protocols.api import SECOND, timeout_fields
-from sim.cluster.topology import Topology
 from sim.cluster.warm_up import find_periods
 from sim.faults.base import Fault, TimeRange
 from sim.scenario import Scenario
+
+if TYPE_CHECKING:
+    from sim.cluster.topology import Topology
 
 
 class SharedTiming(NamedTuple):
@@ -45,7 +47,7 @@ def find_shared_timing(topology: Topology) -> Iterator[SharedTiming]:
     has_random_start = scenario.warm_up == "auto" or has_random_election
 
     fixed: dict[str, Fault] = {}
-    for name, fault in zip(topology.start_record.faults, scenario.faults, strict=True):
+    for name, fault in zip(topology.name_faults(), scenario.faults, strict=True):
         is_part_of_start = fault.fixed_at == 0 and scenario.warm_up == 0
         if _has_fixed_time(fault, cycle_ns) and not is_part_of_start:
             fixed[name] = fault
