@@ -2,7 +2,8 @@
 
 The first of these rules that applies decides:
 
-1. A fault impaired the leader, as a crash, a pause or a partition does. The failure starts at that time.
+1. A fault impaired the leader, as a crash, a pause or a partition does. The failure starts at that time,
+   whatever other faults follow while the leader is impaired.
 2. The leader was asked to leave, as by a transfer, or its lock was deleted. It starts with the request.
 3. The liveness check crashed the leader, without any fault. It starts with the crash.
 4. Nothing marks the failure, as under packet loss. It starts at the leader's last contact with the servers
@@ -14,6 +15,7 @@ label: no time, metric or verdict depends on it.
 
     what happens to a leader that loses its role at 40 s    rule   start
     it is cut off at 30 s, after a last contact at 25 s     1      30 s
+    it is paused at 30 s, and killed at 35 s                1      30 s
     a transfer is requested at 10 s                         2      10 s
     the same, and it is cut off at 20 s                     1      20 s
     its disk is slow from 10 s, its last contact at 25 s    4      25 s
@@ -28,10 +30,13 @@ from collections.abc import Sequence
 from typing import NamedTuple
 
 from analysis.measures.fault_effects import Impairment
-from analysis.measures.fault_history import FaultHistory
+from analysis.measures.fault_history import FaultHistory, FaultSpan
 from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline
 from sim.trace.records import FaultStarted, LastContact, LockDeleted, Record, WriteStalled, get_start
+
+_RECOVERIES_PER_TIMER = 8
+"""A leader has recovered once it has kept its role for the protocol's longest timer, divided by this."""
 
 
 class FailureStart(NamedTuple):
@@ -128,29 +133,43 @@ class FailureStartFinder:
         if impairment and impairment.fault and self._explains_loss(impairment, replacement, request):
             # Rule 1. A node that is cut off at 2 s, and still elected at 5 s, fails as a leader at 5 s.
             failed_ns = max(impairment.from_ns, old.since_ns)
-            return FailureStart(failed_ns, self._find_lasting_cause(impairment.fault, replacement))
+            cause = self._find_lasting_cause(impairment.fault, impairment, replacement)
+            return FailureStart(failed_ns, cause)
         if request:  # rule 2
             return FailureStart(request.at_ns, request)
         if impairment and impairment.from_ns == lost_ns:  # rule 3
             return FailureStart(lost_ns, None)
         return FailureStart(self._find_silence_ns(replacement), None, from_last_contact=True)  # rule 4
 
-    def _find_lasting_cause(self, first: FaultStarted, replacement: Replacement) -> FaultStarted:
-        """Return the fault that began an impairment, unless it had ended and another held the leader down.
+    def _find_lasting_cause(
+        self, first: FaultStarted, impairment: Impairment, replacement: Replacement
+    ) -> FaultStarted:
+        """Return the fault that began an impairment, unless it ended while another held the leader down.
 
         If the servers are down from 10 s to 10.2 s, and the leader is stopped at 10.1 s, the stop is the
         cause, and the change is a handover. It is still timed from 10 s.
         """
         old, new, lost_ns = replacement
         elected_ns = new.since_ns if new else self._timeline.to_ns
-        cause = None
-        for span in self._history.select_started(first.at_ns, lost_ns):
-            if span.start is first:
-                cause = span
-            hits_leader = span.can_impair and old.node in span.start.targets
-            if cause and hits_leader and span.from_ns <= cause.to_ns < min(span.to_ns, elected_ns):
-                cause = span
-        return cause.start if cause else first
+        spans = self._history.select_started(first.at_ns, lost_ns)
+        cause = next((span for span in spans if span.start is first), None)
+        if cause is None:
+            return first
+        while cause.to_ns < elected_ns and impairment.lasts_until(cause.to_ns + 1):
+            second = self._find_holding_fault(spans, old.node, cause.to_ns)
+            if second is None:  # the leader stayed down by itself, as after a full disk
+                break
+            cause = second
+        return cause.start
+
+    def _find_holding_fault(self, spans: Sequence[FaultSpan], leader: str, at_ns: int) -> FaultSpan | None:
+        """Return the first fault that hits a leader beyond a time, or else one that hits its servers."""
+        lasting = [span for span in spans if span.can_impair and span.from_ns <= at_ns < span.to_ns]
+        for nodes in ({leader}, set(self._start.election_servers)):
+            for span in lasting:
+                if not nodes.isdisjoint(span.start.targets):
+                    return span
+        return None
 
     def _explains_loss(
         self, impairment: Impairment, replacement: Replacement, request: FaultStarted | None
@@ -175,17 +194,20 @@ class FailureStartFinder:
         """Return whether a leader was in contact again after a disturbance, and kept its role.
 
         The first messages may be those that depose it, so it must outlast them by an eighth of the longest
-        timer. For a leader that is cut off from 10 s to 30 s:
+        timer. For a leader that is cut off from 10 s to 30 s, and deposed at 45 s:
 
-            in contact again   deposed   survived
-            never              45 s      no
-            from 38 s          38.1 s    no
-            from 38 s          45 s      yes
+            in contact again      survived   start
+            never                 no         10 s
+            from 44.5 s to 45 s   no         10 s
+            from 30 s to 40 s     yes        40 s
         """
+        if contact.contact_ns < healed_ns:
+            return False
         # TCP can stay silent for long after a partition has healed.
         ends_ns = (to_ns for from_ns, to_ns in contact.silences if from_ns < healed_ns)
         resumed_ns = max([healed_ns, *ends_ns])
-        return contact.contact_ns >= healed_ns and contact.at_ns - resumed_ns > self._start.timer_ns // 8
+        kept_ns = contact.at_ns - resumed_ns
+        return kept_ns > self._start.timer_ns // _RECOVERIES_PER_TIMER
 
     def _was_over(self, fault: FaultStarted, leader: Leader, contact_ns: int) -> bool:
         """Return whether a crash, pause or partition had ended too early to be named for a leader's loss.

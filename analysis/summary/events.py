@@ -132,6 +132,9 @@ class _Story:
         outage = self._take_outage(change)
         event = _leader_change(change, self._facts, outage, self._brief)
         fault = change.fault or (outage.fault if outage else None)
+        # If a leader hangs at 10 s and is killed at 15 s, the kill is the cause, but times count from 10 s.
+        if outage and outage.fault and fault and outage.fault.at_ns == change.onset_ns < fault.at_ns:
+            fault = outage.fault
         if interruption := self.untold_interruptions.pop((change.old.node, change.onset_ns), None):
             event = replace(event, what=_interruption(interruption).what)
         # A change may count from a last contact well before the fault. No effect is told before its cause.

@@ -218,7 +218,7 @@ packet-loss:
     protocol: {name: raft, nodes: 3}
     faults:
       - {at: 5s, degrade: {loss: 20%}, for: 110s}
-  changes: [{fault: 0, count: 116, from_last_contact: true, election: 0.035, failover: 0.0485}]
+  changes: [{fault: 0, count: 116, from_last_contact: true, election: 0.0347, failover: 0.0485}]
   per_run: {downtime: 0.354, availability_percent: 99.7, stale_leader: 0.0161}
 
 # The primary reaches all members, so the cut does not impair it and the clock starts at its crash.
@@ -264,7 +264,7 @@ quiet-database:
     faults:
       - {at: 60s..65s, crash: leader}
   changes: [{fault: 0, count: 10, election: 16.1, failover: 16.1}]
-  per_run: {downtime: 16.9, availability_percent: 89.6}
+  per_run: {downtime: 16.1, availability_percent: 90.9}
 
 # The old leader serves until it is replaced, and is then fenced out.
 # The failover ends with the election, since the successor writes to the store without waiting for a commit.

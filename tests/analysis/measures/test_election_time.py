@@ -268,6 +268,27 @@ def test_a_leader_has_survived_if_it_keeps_its_role_for_a_while_after_a_contact(
     assert lost_at(45, *partition, *events, timer_ns=8).onset_ns == onset_ns
 
 
+@pytest.mark.parametrize(
+    ("second", "cause"),
+    [
+        pytest.param(crash_fault(15, "a", 1, number=1), "crash", id="it is killed"),
+        pytest.param(isolate_fault(15, "a", number=1), "isolate", id="it is cut off"),
+        pytest.param(
+            [*isolate_fault(15, "b", number=1), *crash_fault(15, "c", number=2)],
+            "isolate",
+            id="no quorum is left",
+        ),
+        pytest.param(crash_fault(15, "c", number=1), "pause", id="a follower is killed"),
+    ],
+)
+def test_a_second_fault_that_holds_the_leader_down_is_the_cause_but_does_not_restart_the_clock(
+    second: list[Record], cause: str
+) -> None:
+    found = change(*pause_fault(10, 20, "a"), *second, LostLeadership(25, "a", 1, "timeout"))
+
+    assert (found.onset_ns, found.cause) == (10, cause)
+
+
 def test_a_full_disk_impairs_a_leader_when_it_dies_of_it() -> None:
     """The cause is the latest fault of its own disk."""
     full = fault(10, 1, "disk", "a")

@@ -11,13 +11,13 @@ from tests.support.runs import run_without_warm_up
 from tests.support.short_scenarios import run_raft, run_with_short_timeout
 
 
-@pytest.mark.parametrize("at", ["29.9s", "30s"])
-def test_a_short_fault_just_before_a_crash_does_not_take_its_place(at: str) -> None:
-    blip, crash = {"at": at, "pause": "servers", "for": "200ms"}, {"at": "30s", "crash": "leader"}
+@pytest.mark.parametrize("at_s", [29.9, 30])
+def test_a_short_fault_just_before_a_crash_starts_the_clock_but_is_not_the_cause(at_s: float) -> None:
+    blip, crash = {"at": f"{at_s}s", "pause": "servers", "for": "200ms"}, {"at": "30s", "crash": "leader"}
 
     (change,) = run_without_warm_up("kubernetes", "60s", blip, crash).leader_changes.itertuples()
 
-    assert (change.cause, change.onset) == ("crash", 30)
+    assert (change.cause, change.onset) == ("crash", at_s)
 
 
 def test_a_long_fault_before_a_crash_keeps_the_onset() -> None:
@@ -31,7 +31,7 @@ def test_a_long_fault_before_a_crash_keeps_the_onset() -> None:
         "kubernetes", "60s", isolation, {"at": "39s", "power_off": "leader"}
     ).leader_changes.itertuples()
 
-    assert (change.cause, change.onset) == ("isolate", 30)
+    assert (change.cause, change.onset) == ("power_off", 30)
 
 
 def test_a_long_outage_is_not_blamed_on_the_short_failover_that_began_it() -> None:
