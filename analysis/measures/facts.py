@@ -193,7 +193,10 @@ class Facts:
 
     @cached_property
     def downtime_after_end_ns(self) -> int:
-        """The downtime after the scenario's `duration`: during the watch, and until the last outage ended."""
+        """The downtime after the scenario's `duration`: during the watch, and until the last outage ended.
+
+        Steady harm counts only for one `duration`; see `find_surplus`.
+        """
         timeline = self.timeline
         ends_ns = [timeline.watched_ns]
         ends_ns.append(timeline.to_ns if self.first_leader_ns is None else self.first_leader_ns)
@@ -201,7 +204,7 @@ class Facts:
             ends_ns.append(self.outages[-1].to_ns)
         end_ns = min(max(ends_ns), timeline.to_ns)
         downtime_ns = measure_downtime_ns(timeline, self.availability.to_ns, end_ns)
-        for from_ns, to_ns in find_surplus(self.start, timeline).items():
+        for from_ns, to_ns in find_surplus(self.start, timeline):
             downtime_ns -= measure_downtime_ns(timeline, from_ns, min(to_ns, end_ns))
         return downtime_ns
 

@@ -133,8 +133,11 @@ def _may_resume(start: RunStarted, timeline: Timeline, end_ns: int) -> bool:
 
     Under heavy packet loss, one outage can have many short breaks. The deadline may fall into one by luck.
     """
-    has_reached_deadline = timeline.to_ns >= timeline.watched_ns + start.recovery_bound_ns
-    return has_reached_deadline and timeline.to_ns - end_ns < start.client_timeout_ns
+    return _has_reached_deadline(start, timeline) and timeline.to_ns - end_ns < start.client_timeout_ns
+
+
+def _has_reached_deadline(start: RunStarted, timeline: Timeline) -> bool:
+    return timeline.to_ns >= timeline.watched_ns + start.recovery_bound_ns
 
 
 def _find_direct_cause(
@@ -184,29 +187,37 @@ def _find_unserved_periods(timeline: Timeline) -> list[_UnservedPeriod]:
     return periods
 
 
-def find_surplus(start: RunStarted, timeline: Timeline) -> dict[int, int]:
-    """Return the start and the end of the late requests that follow a whole `duration` of their like.
+def find_surplus(start: RunStarted, timeline: Timeline) -> list[Interval]:
+    """Return the periods of late requests that do not count, because a whole `duration` of them came before.
 
     A watch of 60 s must not triple what steady packet loss costs a scenario of 20 s. Once the faults no
-    longer change, late requests therefore count for one `duration`, from the first. Time without a leader
-    always counts, and so does everything in a run that never became healthy.
+    longer change, late requests therefore count for one `duration`, from the first:
+
+        5 s loss begins   6 s first late request   20 s `duration`   26 s last one counts   65 s end
+
+    Time without a leader always counts, and so does everything in a run that never became healthy.
     """
-    changed_ns = timeline.changed_ns
-    periods = [(each, each.to_ns) for each in _find_unserved_periods(timeline) if each.to_ns is not None]
-    first_ns = next((max(changed_ns, each.from_ns) for each, to_ns in periods if to_ns > changed_ns), None)
-    if first_ns is None or timeline.to_ns >= timeline.watched_ns + start.recovery_bound_ns:
-        return {}
-    last_ns = first_ns + start.duration_ns
-    return {each.from_ns: to_ns for each, to_ns in periods if each.is_only_slow and each.from_ns > last_ns}
+    if _has_reached_deadline(start, timeline):
+        return []
+    surplus = []
+    counted_until_ns = None
+    for period in _find_unserved_periods(timeline):
+        if period.to_ns is None or period.to_ns <= timeline.faults_changed_ns:
+            continue
+        if counted_until_ns is None:
+            counted_until_ns = max(period.from_ns, timeline.faults_changed_ns) + start.duration_ns
+        elif period.is_only_slow and period.from_ns > counted_until_ns:
+            surplus.append((period.from_ns, period.to_ns))
+    return surplus
 
 
 def _select_outages(start: RunStarted, timeline: Timeline) -> Iterator[tuple[int, int | None]]:
     """Yield the start of each outage, and its end or None."""
     timeout_ns = start.client_timeout_ns
-    surplus = find_surplus(start, timeline)
+    surplus = set(find_surplus(start, timeline))
     merged: list[_UnservedPeriod] = []
     for period in _find_unserved_periods(timeline):
-        if period.from_ns in surplus:
+        if (period.from_ns, period.to_ns) in surplus:
             continue
         last = merged[-1] if merged and period.has_failures else None
         if last and last.to_ns is not None and period.from_ns - last.to_ns < timeout_ns:

@@ -20,7 +20,7 @@ The three results are read from this table. `election_time` measures the distanc
 A leader is *effective* while a client reaches it and its writes would be accepted, which
 `sim.trace.cluster_state` decides. A client is *served* while it reaches an effective leader and is not
 *failing*. It is failing from when it sends a request that does not succeed in time until its next timely
-success, and while a job, an admission or a configuration is overdue.
+success, and while a job, an admission or a configuration is overdue. `late_requests` has the details.
 """
 
 from __future__ import annotations
@@ -115,7 +115,7 @@ class _Replay:
         releases = find_releases(records)
         self._end_ns: int = records[-1].at_ns
         self._watched_ns = find_end_of_watch_ns(records)
-        self._changed_ns = find_last_fault_change_ns(records) or 0
+        self._faults_changed_ns = find_last_fault_change_ns(records) or 0
         self._cluster = ClusterState(get_start(records))  # who runs, who leads, and which links are cut
         self._succession = Succession(self._cluster, releases)  # who replaced whom
         self._effects = FaultEffects(self._cluster, self._measure_reach)  # which fault did what
@@ -150,7 +150,7 @@ class _Replay:
         cluster.raise_fence(stalled)  # a store that has seen a new leader's token refuses the older ones
         effective = cluster.effective_leaders(stalled)
         reached = self._measure_reach(at_ns, stalled)
-        self._late.note_leader(bool(reached or (stalled and self._measure_reach(at_ns))))
+        self._late.note_leaders(self._has_leader)
         served = self._subtract_failing(reached, effective)
         return Moment(
             at_ns,
@@ -164,6 +164,10 @@ class _Replay:
             is_unobstructed=not effective and not is_obstructed(cluster, stalled),
             has_stale_leader=bool(succession.stale),
         )
+
+    def _has_leader(self, client: str) -> bool:
+        """Return whether a client reaches a leader that is effective, or merely stalled."""
+        return self._cluster.reaches_any(client, self._cluster.effective_leaders())
 
     def _list_leaders(self) -> tuple[LeadershipClaim, ...]:
         cluster = self._cluster
@@ -196,7 +200,7 @@ class _Replay:
             self._end_ns,
             moments,
             watched_ns=self._watched_ns,
-            changed_ns=self._changed_ns,
+            faults_changed_ns=self._faults_changed_ns,
             replacements=self._succession.replacements,
             releases=self._succession.releases,
             impairments=self._effects.impairments,
@@ -217,7 +221,7 @@ class Timeline:
         moments: The states in time order. The last one holds when the run ends.
         watched_ns: The outages and leader changes that begin by this time count. After it, the run only
             finishes what has begun.
-        changed_ns: When a fault last began or ended, or 0 without faults.
+        faults_changed_ns: When a fault last began or ended, or 0 without faults.
         replacements: The leaders that were replaced, or were due to be when the run ended.
         releases: The times that a lock was released on purpose.
         impairments: When each contender was impaired.
@@ -231,7 +235,7 @@ class Timeline:
     to_ns: int
     moments: list[Moment]
     watched_ns: int
-    changed_ns: int
+    faults_changed_ns: int
     replacements: list[Replacement]
     releases: list[LockRelease]
     impairments: Impairments

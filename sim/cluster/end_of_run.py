@@ -137,7 +137,7 @@ class RunEnd:
             return False
         # A request that is sent within one timeout after an outage can prolong it, and takes another to fail.
         if failures.was_failing_after(world.now - 2 * timeout_ns):
-            # Under steady packet loss that may never stop. It is no outage to wait for if it mostly works.
+            # Under steady packet loss, such failures never stop. Waiting helps only if most requests fail.
             changed_ns = find_last_fault_change_ns(world.trace.events) or 0
             return failures.was_mostly_served(changed_ns) and not failures.has_slow_request(world.now)
         # An outage is dated from when its first request was sent. To wait for later requests too would keep a

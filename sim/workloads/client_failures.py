@@ -17,7 +17,8 @@ class _Period:
 
     failed_ns: int | None = None
     end_ns: int | None = None
-    last_failure: tuple[int, ...] = ()  # as in `ClientFailed`
+    last_sent_ns: int | None = None  # as in `ClientFailed`
+    idle_since_ns: int | None = None
 
 
 class ClientFailures:
@@ -34,7 +35,8 @@ class ClientFailures:
         self._period = _Period()
         self._open: dict[int, tuple[int, _Period]] = {}  # when each request was sent, the oldest first
         self._records: list[ClientFailed] = []
-        self._last_ended = (0, 0)  # when the request that ended last was sent, and when it ended
+        self._last_sent_ns = 0  # when the request that ended last was sent
+        self._last_ended_ns = 0
         self._listeners = world.trace.of_node(client)
         self._listeners["paused"].append(self.interrupt)
         self._listeners["crashed"].append(self._on_crash)
@@ -51,12 +53,12 @@ class ClientFailures:
             return
         sent_ns, period = self._open.pop(serial)
         if is_ok and now_ns - sent_ns <= self._timeout_ns:
-            if not self._open and sent_ns - self._last_ended[1] > self._timeout_ns:
-                self._period.last_failure = self._last_ended
+            self._note_idling(sent_ns)
             self._end_period(now_ns)
         else:
             self._fail(sent_ns, period)
-        self._last_ended = sent_ns, now_ns
+        self._last_sent_ns = sent_ns
+        self._last_ended_ns = now_ns
 
     def is_failing(self) -> bool:
         """Return whether a request has failed since the last timely success."""
@@ -74,8 +76,11 @@ class ClientFailures:
     def was_mostly_served(self, since_ns: int) -> bool:
         """Return whether the failures that have ended took less than half of the time since `since_ns`."""
         # A period is recorded again if an earlier request turns out to have failed too.
-        periods = {record.until_ns: max(since_ns, record.since_ns) for record in self._records}
-        failing_ns = sum(max(0, to_ns - from_ns) for to_ns, from_ns in periods.items())
+        start_by_end_ns = {record.until_ns: record.since_ns for record in self._records}
+        failing_ns = 0
+        for to_ns, from_ns in start_by_end_ns.items():
+            if to_ns > since_ns:
+                failing_ns += to_ns - max(from_ns, since_ns)
         return 2 * failing_ns < self._world.now - since_ns
 
     def has_slow_request(self, sent_by_ns: int) -> bool:
@@ -95,6 +100,7 @@ class ClientFailures:
         for sent_ns, period in self._open.values():
             if self._world.now - sent_ns > self._timeout_ns:
                 self._fail(sent_ns, period)
+        self._note_idling(self._world.now)
         self._open.clear()
         self._end_period(self._world.now)
 
@@ -103,6 +109,12 @@ class ClientFailures:
         # The next incarnation has listeners of its own. The old lists stay whole, since one is being read.
         for kind, own in (("paused", self.interrupt), ("crashed", self._on_crash)):
             self._listeners[kind] = [listener for listener in self._listeners[kind] if listener != own]
+
+    def _note_idling(self, until_ns: int) -> None:
+        """Note in the current period if the client has had no request for longer than its timeout."""
+        if not self._open and until_ns - self._last_ended_ns > self._timeout_ns:
+            self._period.last_sent_ns = self._last_sent_ns
+            self._period.idle_since_ns = self._last_ended_ns
 
     def _fail(self, sent_ns: int, period: _Period) -> None:
         if period.failed_ns is None or sent_ns < period.failed_ns:
@@ -117,7 +129,13 @@ class ClientFailures:
     def _record(self, period: _Period) -> None:
         """Record a period once it has both ended and a failure. Either may be known first."""
         if period.failed_ns is not None and period.end_ns is not None:
-            times_ns = period.failed_ns, period.end_ns
-            record = ClientFailed(self._world.now, self._client, *times_ns, period.last_failure)
+            record = ClientFailed(
+                self._world.now,
+                self._client,
+                since_ns=period.failed_ns,
+                until_ns=period.end_ns,
+                last_sent_ns=period.last_sent_ns,
+                idle_since_ns=period.idle_since_ns,
+            )
             self._world.trace.add_observation(record)
             self._records.append(record)

@@ -119,6 +119,7 @@ SAMPLE: list[Record] = [
     ElectionAssessed(21, "no quorum", "One of two."), ElectionAssessed(21, None, ""),
     Measured(21, "n1", "timeout", 0.15),
     WaitBegan(21, "n1", "waited {lasts_ns}", 3), LastContact(21, "n1", 14), ClientFailed(21, "c1", 5, 21),
+    ClientFailed(21, "c2", 5, 21, last_sent_ns=6, idle_since_ns=8),
     DeliveryOverdue(21, "r1", 5, 21), CpuOverloaded(21, "n1", 5),
     Exited(21, "n2", "lease lost", -1),
     StartRefused(22, "n1", "checksum mismatch"),
