@@ -8,7 +8,7 @@ the work or while the request is in the network, where TCP may keep it for the l
 
 from __future__ import annotations
 
-from collections import Counter, deque
+from collections import deque
 from collections.abc import Callable, Iterator
 from math import inf
 from typing import TYPE_CHECKING, NamedTuple
@@ -50,6 +50,13 @@ class _Call(NamedTuple):
     deadline_ns: int | None
 
 
+class _Work(NamedTuple):
+    """Work that has passed a leadership check in `term`. `finish` sends its write."""
+
+    term: int
+    finish: Callable[[], None]
+
+
 class StoreRequests:
     """Sends requests to the resource, and retries each one until it is answered or its term has ended.
 
@@ -62,9 +69,9 @@ class StoreRequests:
         self.pool = ConnectionPool(node, self.on_reply, max(retry_ns, patience_ns))
         self._number = node.incarnation * REQUEST_IDS_PER_INCARNATION
         self._pending: dict[int, _Call] = {}
-        self.awaits_replies = True  # otherwise a request is sent once, and its reply is ignored
         self._retry_ns = retry_ns
         self.retry_budget = inf  # the most retries in any period of `retry_ns`; the others wait their turn
+        self.ended_terms: set[int] = set()  # a request in one of these is sent once, and gets no callback
         self._retried_ns: deque[int] = deque()
         self._retries: TimerQueue[int] = TimerQueue(node.host, "call retry", self._retry)
 
@@ -97,7 +104,7 @@ class StoreRequests:
         self._node.trace.emit("store_requested", self._node.name, self._number + 1, within_ns)
 
     def _send(self, request: StoreWrite | StoreRead, then: OnReply, patience_ns: int | None = None) -> None:
-        if self.awaits_replies:
+        if request.term not in self.ended_terms:
             self._node.trace.emit("store_requested", self._node.name, request.number, 0, patience_ns)
             deadline_ns = None if patience_ns is None else self._node.now + patience_ns
             self._pending[request.number] = _Call(request, then, deadline_ns)
@@ -161,9 +168,7 @@ class Application:
         self.handlers: dict[type, Handler] = {}
         durations = Sampler(work, world.seed.key(f"{node.name} work"))
         self._work_durations = None if work == Constant(0) else durations
-        self._work: TimerQueue[tuple[Callable[[], None], int]] = TimerQueue(self.host, "work", self._end_work)
-        self._stops = 0  # how often the node has stepped down
-        self._at_work: Counter[int] = Counter()  # the pieces of work in progress, by `_stops` at their start
+        self._work: TimerQueue[_Work] = TimerQueue(self.host, "work", lambda work: work.finish())
 
     def start(self, term: int) -> None:
         """Called when the node starts to believe that it leads."""
@@ -171,10 +176,15 @@ class Application:
     def stop(self) -> None:
         """Called when the node learns that it no longer leads.
 
-        Work in progress has passed its leadership check, so it is finished, but nothing awaits its result.
+        Work in progress has passed its leadership check, so it is finished. Its write is not retried.
         """
-        self._stops += 1
         self.calls.cancel_all()
+        self.calls.ended_terms |= {work.term for work in self._work.items}
+
+    @property
+    def late_terms(self) -> set[int]:
+        """The terms in which the node no longer leads, but still has work in progress."""
+        return {work.term for work in self._work.items} & self.calls.ended_terms
 
     def read_wall_ns(self) -> int:
         """Return the wall clock, without what it has gained or lost by drift in the warm-up.
@@ -189,26 +199,13 @@ class Application:
             return clock.wall() - clock.gain_ns()
         return clock.wall() - clock.warm_up_gain_ns
 
-    def work(self, then: Callable[[], None]) -> None:
-        """Call `then` after the duration of one piece of work, on the local clock."""
+    def work(self, term: int, then: Callable[[], None]) -> None:
+        """Call `then` after one piece of work on the local clock, even if `term` has ended by then."""
         duration_ns = 0 if self._work_durations is None else self._work_durations.draw()
         if duration_ns:
-            self._at_work[self._stops] += 1
-            self._work.add(duration_ns, (then, self._stops))
+            self._work.add(duration_ns, _Work(term, then))
         else:
             then()
-
-    @property
-    def has_late_work(self) -> bool:
-        """Whether work is in progress that began before the node last stepped down."""
-        return any(count and stops < self._stops for stops, count in self._at_work.items())
-
-    def _end_work(self, work: tuple[Callable[[], None], int]) -> None:
-        then, stops = work
-        self._at_work[stops] -= 1
-        self.calls.awaits_replies = stops == self._stops
-        then()
-        self.calls.awaits_replies = True
 
     def answer(self, request: Request, outcome: Outcome, value: object = None, term: int = -1) -> None:
         """Reply to a client. Omit `term` if the node did not serve the request."""
@@ -222,7 +219,6 @@ class Applications:
         self._world = world
         self._create = create
         self._running: dict[str, Application] = {}
-        self._terms: dict[str, int] = {}  # in which each node last led
         listen = world.trace.listen
         listen("started", self._on_started)
         listen("led", self._on_led)
@@ -245,7 +241,7 @@ class Applications:
                 f"{self._world.protocol.name} leads without a term, so its writes cannot be fenced; "
                 "set workload.fenced=false, or pass a term to `host.lead`"
             )
-        self._terms[name] = term
+        application.calls.ended_terms.discard(term)  # a node can regain a lock with the same token
         application.start(term)
 
     def _on_followed(self, name: str, reason: str) -> None:
@@ -256,13 +252,21 @@ class Applications:
         self._running.pop(name, None)
 
     def _list_pending_writes(self) -> Iterator[WritePending]:
+        yield from self._list_late_work()
+        yield from self._list_writes_in_flight()
+
+    def _list_late_work(self) -> Iterator[WritePending]:
+        world = self._world
+        for name, application in self._running.items():
+            for term in sorted(application.late_terms):
+                pending = WritePending(world.now, RESOURCE, name, world.nodes[name].terms.rank(name, term))
+                if would_be_stale(world, pending):
+                    yield pending
+
+    def _list_writes_in_flight(self) -> Iterator[WritePending]:
         world = self._world
         for name in world.contenders:
             node = world.nodes[name]
-            if name in self._running and self._running[name].has_late_work:
-                pending = WritePending(world.now, RESOURCE, name, node.terms.rank(name, self._terms[name]))
-                if would_be_stale(world, pending):
-                    yield pending
             writes = {  # a write that was retried is on several connections
                 (peer, payload.number): payload
                 for peer, payload in list_in_flight(world, name)

@@ -110,7 +110,7 @@ class Publisher(Application):
             self._newest = self._newest + 1
             self._committing = True
             configuration = self._newest, self.host.id, term
-            self.work(lambda: self._commit(term, configuration))
+            self.work(term, lambda: self._commit(term, configuration))
 
     def _commit(self, term: int, configuration: Action) -> None:
         def on_committed(reply: StoreReply) -> None:

@@ -162,7 +162,7 @@ class Primary(Application):
         elif is_done:
             self._finish(request, "ok", None, term)
         else:
-            self.work(lambda: self._write(request, term, version))
+            self.work(term, lambda: self._write(request, term, version))
 
     def _write(self, request: Request, term: int, version: int) -> None:
         def on_written(reply: StoreReply) -> None:

@@ -119,15 +119,15 @@ class Holder(Application):
         if reply.accepted and reply.result is not None:
             # Leadership is not checked again before the write, although the node may be paused meanwhile.
             self._visit_at_work = visit
-            self.work(lambda: self._write(term, visit, reply.result))
+            self.work(term, lambda: self._write(term, visit, reply.result))
         else:
             self._next.set(self._parameters.gap)
 
     def _write(self, term: int, visit: int, version: object) -> None:
         self.calls.write(term, ("leave", visit, version), lambda reply: self._on_left())
-        if self.calls.awaits_replies:
+        if self._visit_at_work == visit:
             self._visit_at_work = None
-        else:  # the lock is lost, so the write is not retried
+        if term in self.calls.ended_terms:  # the write is not retried, so the holder is done
             self._checker.leave(self.host.id, visit)
 
     def _on_left(self) -> None:

@@ -67,7 +67,7 @@ class Writer(Application):
         term = self.node.leads()
         if term is not None:
             self._next.schedule_next()
-            self.work(lambda: self._write(term))
+            self.work(term, lambda: self._write(term))
 
     def _write(self, term: int) -> None:
         self.calls.write_once(term, ())

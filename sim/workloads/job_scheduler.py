@@ -121,7 +121,7 @@ class JobScheduler(Application):
         term = self.node.leads()
         job = self._next_job
         if term is not None:
-            self.work(lambda: self.calls.write(term, (job,)))
+            self.work(term, lambda: self.calls.write(term, (job,)))
             self._next_job += 1
             self._schedule_next()
 

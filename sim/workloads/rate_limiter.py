@@ -141,7 +141,7 @@ class Limiter(Application):
             self._admitted[window] += 1
             self._was_served[client, request.serial] = False
             admission = window, self._checker.on_admitted()  # only the checker reads the true time
-            self.work(lambda: self._serve(term, admission, request))
+            self.work(term, lambda: self._serve(term, admission, request))
 
     def _serve(self, term: int, admission: Action, request: Request) -> None:
         def on_served(reply: StoreReply) -> None:

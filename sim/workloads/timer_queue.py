@@ -39,6 +39,11 @@ class TimerQueue(Generic[T]):
         if self._due[0][1] == self._sequence:
             self._timer.set(after_ns)
 
+    @property
+    def items(self) -> list[T]:
+        """The items whose callback is still to come, in no particular order."""
+        return [item for _, _, item in self._due]
+
     def _fire_due(self) -> None:
         """Call back for the items whose deadline has come."""
         due = self._due

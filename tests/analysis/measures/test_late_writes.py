@@ -59,3 +59,19 @@ def test_an_earlier_pause_does_not_align_the_writes_of_all_seeds(workload: str) 
     scenario = load(faults, f"workload={{name: {workload}, work: 100ms}}", "duration=10s")
 
     assert any(leadersim.run(scenario, seed=seed).metrics["stale_writes"] for seed in range(10))
+
+
+def test_the_run_waits_for_late_work_of_a_node_that_leads_again() -> None:
+    """The first leader begins a job at 19 s, and writes at 39 s. By 33 s, it has replaced its successor."""
+    faults = "{at: 21s, partition: [leader, servers], for: 6s}, {at: 28s, crash: leader}"
+    jobs = "workload={name: job-scheduler, interval: 20s, work: 19999ms}"
+
+    result = leadersim.run(load(faults, jobs, "protocol.nodes=2", "warm_up=1s"))
+
+    assert result.metrics["stale_writes"]
+
+
+def test_work_ends_with_its_process() -> None:
+    result = leadersim.run(load("{at: 2s, crash: leader}", BUSY_JOBS, "duration=10s"))
+
+    assert result.status == "pass"

@@ -92,7 +92,7 @@ def worked(ends_ms: tuple[int, int], count: int, drop_at_ms: int | None = None) 
 
     application = Application(cluster.nodes["n1"], cluster, work=Uniform(low * MS, high * MS))
     for item in range(count):
-        application.work(partial(finished, item))
+        application.work(1, partial(finished, item))
     if drop_at_ms is not None:
         at(cluster, drop_at_ms)
         application.stop()
