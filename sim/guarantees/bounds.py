@@ -145,12 +145,17 @@ class Bounds:
             case "clock_error" if bound.compares_clocks or clock.has_stepped:
                 return clock.worst_error_ns()
             case "pause":
-                # A backlog makes timers late too. But where no pause at all is tolerated, one of 20 µs must
-                # not excuse a bug.
-                backlog_ns = self._world.nodes[node].longest_backlog_ns
-                is_long = 10 * backlog_ns > self._world.scenario.client_timeout_ns
-                return max(self._measure_longest_pause(node), backlog_ns if is_long else 0)
+                return max(self._measure_longest_pause(node), self._measure_backlog(node))
         return 0
+
+    def _measure_backlog(self, node: str) -> int:
+        """Return for how long a slowdown has held up a node's timers, as a pause does, or 0 if only briefly.
+
+        Some protocols tolerate no pause at all, and a backlog of 20 µs must not excuse their bugs.
+        """
+        backlog_ns = self._world.nodes[node].longest_backlog_ns
+        is_long = 10 * backlog_ns > self._world.scenario.client_timeout_ns
+        return backlog_ns if is_long else 0
 
     def _list_others(self, bound: Bound, worst_node: str) -> tuple[str, ...]:
         """Return the further nodes that exceeded a limit. The worst need not be the one that did harm."""

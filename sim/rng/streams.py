@@ -73,7 +73,8 @@ class Seed:
     def deal(self, name: str, items: Sequence[T]) -> T:
         """Return a random item. With five items, the seeds 0 to 4 get each once, and so do 5 to 9."""
         hand, turn = divmod(self.value, len(items))
-        return Seed(hand).stream(name).sample(items, len(items))[turn]
+        shuffled = Seed(hand).stream(name).sample(items, len(items))
+        return shuffled[turn]
 
     def streams(self, names: Sequence[str]) -> dict[str, Stream]:
         """Return many new streams. Drawing their first words together is faster."""

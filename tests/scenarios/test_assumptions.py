@@ -181,3 +181,13 @@ def test_a_ping_that_a_follower_answered_but_never_reported_is_beyond_the_assump
 
     assert violation.property == "exclusive_leadership"
     assert "never learned of the last ping" in violation.broken_assumption
+
+
+@pytest.mark.parametrize(("factor", "counts_as_pause"), [("2x", False), ("50000x", True)])
+def test_backlog_of_a_slowed_node_is_a_pause_only_if_it_is_long(factor: str, counts_as_pause: bool) -> None:
+    """A message normally takes 10 µs, so these hold one up for 20 µs and 0.5 s. The threshold is 0.1 s."""
+    fault = f"{{at: 1s, slow: leader, factor: {factor}, for: 5s}}"
+    result = run_text(f"{{duration: 10s, protocol: {{name: lease, timeout: 9s}}, faults: [{fault}]}}")
+    (longest_s,) = result.assumptions.query("bound == 'pause'")["measured"]
+
+    assert longest_s >= 0.5 if counts_as_pause else longest_s == 0

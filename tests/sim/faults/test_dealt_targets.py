@@ -1,0 +1,39 @@
+"""A fault that occurs once and draws a single node hits the leader in an exact share of the seeds."""
+
+from __future__ import annotations
+
+import pytest
+
+from sim.trace.records import BecameLeader, FaultStarted
+from tests.support.runs import Entry, run
+
+RAFT = {"name": "raft", "nodes": 5}
+
+
+def list_hits(seed: int, *faults: Entry) -> list[bool]:
+    """Return for each fault whether it hit the leader. A pause of 1 ms deposes nobody."""
+    blips = [{"for": "1ms", **fault} for fault in faults]
+    hits = []
+    leader = ""
+    for record in run(RAFT, "50ms", *blips, seed=seed, stop_after_faults="20ms").records:
+        if type(record) is BecameLeader:
+            leader = record.node
+        elif type(record) is FaultStarted:
+            hits.append(record.targets == (leader,))
+    return hits
+
+
+@pytest.mark.parametrize("word", ["random", "a contender", "a server"])
+def test_one_of_every_five_seeds_hits_the_leader(word: str) -> None:
+    hits = [list_hits(seed, {"at": "10ms", "pause": word})[0] for seed in range(20)]
+
+    assert [sum(hits[first : first + 5]) for first in (0, 5, 10, 15)] == [1, 1, 1, 1]
+
+
+def test_two_faults_are_dealt_independently() -> None:
+    """Of ten hands, both hit the leader in the same seed in two on average, and in all ten by one in 5^10."""
+    faults = {"at": "10ms", "pause": "random"}, {"at": "20ms", "pause": "random"}
+    hits = [list_hits(seed, *faults) for seed in range(50)]
+
+    assert sum(first for first, _ in hits) == sum(second for _, second in hits) == 10
+    assert sum(first and second for first, second in hits) < 7
