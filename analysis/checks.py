@@ -47,7 +47,7 @@ from analysis.measures.uncertainty import (
     question_survival,
     state_recovery,
 )
-from analysis.measures.unreplaced_leaders import measure_unreplaced_s
+from analysis.measures.waits import measure_untimed_wait_s
 from protocols.api import SECOND
 from sim.trace.expectation import (
     HIGHER_IS_BETTER,
@@ -105,7 +105,7 @@ class CheckResult(NamedTuple):
     seed: int | None = None  # of the worst run; None if no single run shows the outcome
     runs: int = 1  # how many runs have this outcome
     is_minimum: bool = False  # whether the worst run is the one with the lowest value
-    wait_s: float = 0  # how long clients waited for a leader that was not replaced
+    wait_s: float = 0  # the clients' longest wait for a leader that the metric does not time in full
     is_handover: bool = False  # whether it is the `election_time` of a run that had only planned handovers
     after_end_s: float = 0  # the downtime or split brain after the `duration` that `observed` includes
     never_recovered: bool = False  # whether it is the `availability` of a run whose last outage never ended
@@ -181,7 +181,7 @@ def check_run(
             checks.append(check)
 
     for expectation in preconditions:
-        check = check_condition(metrics, expectation, "precondition")
+        check = check_condition(metrics, expectation, "precondition", stated)
         if check.outcome == "failed":
             # A run without the `leader_changes: ">= 1"` that it requires has shown nothing either way.
             check = check._replace(outcome="unknown", reason="precondition-failed")
@@ -466,10 +466,9 @@ def check_condition(
     if name == "election_time" and observed is not None:
         check = check._replace(is_handover=metrics.observe("failover_time") is None)
     if name in TIMES_OF_REPLACEMENT and expectation.is_limit:
-        # If a failed leader is never replaced, there is no election to time, but the clients still wait.
-        # So they do in a handover, which can fail this limit if it has none of its own, but never meets it.
+        # Clients can wait longer than any leader change takes. That can fail a limit, but never meets it.
         limits_handovers = any(each.metric == "handover_time" and each.is_limit for each in stated)
-        wait_s = measure_unreplaced_s(metrics.facts, name, limits_handovers)
+        wait_s = measure_untimed_wait_s(metrics.facts, name, limits_handovers)
         check = check._replace(wait_s=wait_s)
         is_longest = wait_s > (observed.value if observed else 0)
         if is_longest and wait_s >= expectation.value and not expectation.holds(wait_s):

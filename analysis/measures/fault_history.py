@@ -190,7 +190,7 @@ class FaultHistory:
         """
         servers = set(self._start.election_servers)
         standbys = set(self._start.contenders) - servers - {leader}
-        spans = self._select_overlapping(from_ns - self._start.recovery_bound_ns, to_ns)
+        spans = self.select_overlapping(from_ns - self._start.recovery_bound_ns, to_ns)
         relevant = [span for span in spans if not (span.is_in_timeline and span.hits_only(standbys))]
         suspect = FaultHistory(self._start, relevant).find_suspect(from_ns, to_ns)
         slowing = (span.start for span in relevant if span.can_silence and not span.is_in_timeline)
@@ -220,9 +220,9 @@ class FaultHistory:
 
     def _select_in_effect(self, from_ns: int, to_ns: int) -> list[FaultSpan]:
         earliest_ns = from_ns - self._start.recovery_bound_ns if self._start.background_faults else 0
-        return self._select_overlapping(from_ns, to_ns, earliest_ns)
+        return self.select_overlapping(from_ns, to_ns, earliest_ns)
 
-    def _select_overlapping(self, from_ns: int, to_ns: int, earliest_ns: int = 0) -> list[FaultSpan]:
+    def select_overlapping(self, from_ns: int, to_ns: int, earliest_ns: int = 0) -> list[FaultSpan]:
         """Return the faults since `earliest_ns` that were in effect between two times, in order."""
         overlapping = []
         index = bisect_right(self._starts_ns, to_ns) - 1

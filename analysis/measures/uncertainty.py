@@ -15,11 +15,12 @@ from typing import NamedTuple
 
 from analysis.measures import linearizability
 from analysis.measures.distribution import Observed
-from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT, select_changes
+from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
 from analysis.measures.facts import Facts
 from analysis.measures.late_writes import find_isolations, was_replaced_while_absent
 from analysis.measures.metrics import ANOMALY_PREFIX, METRICS, Metrics
 from analysis.measures.timeline import overlap_ns
+from analysis.measures.untested_phases import find_untested_phases
 from protocols.api import SECOND
 from protocols.common.tcp import ORPHAN_RETRY_LIMIT
 from sim.trace.records import ReadsChecked
@@ -28,6 +29,7 @@ Fix = Mapping[str, str | int | list[str]]
 """Values for a scenario by their paths, as `--set` takes them. A number is of seconds, or else of `seeds`."""
 NO_FIX: Fix = {}
 NOTHING_TO_TIME = "nothing-to-time"
+UNTESTED_PHASE = "untested-phase"
 EXPECT_NOT_RECOVERED = "expect.not_recovered"
 
 _WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
@@ -71,7 +73,9 @@ def find_uncertainties(
     if name in _WORST_SERVICE:
         yield from _find_unseen_downtime(facts, name, value)
     yield from _find_unseen_waits(facts, name, value)
-    yield from _find_untested_phases(facts, name, value)
+    for phase in find_untested_phases(facts, name, value):
+        fields = {"fault": phase.fault, "advice": phase.advice, "duration": phase.delay_s}
+        yield Uncertainty(UNTESTED_PHASE, phase.worst, fields=fields)
     if name == "handover_time" and _has_abandoned_handover(facts):
         yield Uncertainty("handover-abandoned")
     is_of_workload = problem in _PROBLEMS_OF_A_STORE or is_anomaly
@@ -136,32 +140,6 @@ def _find_unseen_waits(facts: Facts, name: str, value: float) -> Iterator[Uncert
         if not any(span.from_ns <= change.to_ns and change.onset_ns <= span.to_ns for change in changes):
             length_s = (span.to_ns - span.from_ns) / SECOND
             yield Uncertainty("needs-workload", max(value, length_s), _add_requests(facts))
-
-
-def _find_untested_phases(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
-    """Yield what failovers would cost if their faults, which no seed moves, came right after a renewal.
-
-    A crash at 40 s, after a last renewal at 35.5 s, could have taken 4.5 s longer to repair.
-    """
-    aligned = dict(facts.start.aligned_faults)
-    worst = value
-    for change in select_changes(facts.leader_changes, "failover_time"):
-        fault = change.fault and facts.listed_faults[change.fault.fault].name
-        if fault not in aligned:
-            continue
-        slack_s = min(max(0, change.onset_ns - change.last_contact_ns), facts.start.renewal_ns) / SECOND
-        if name in TIMES_OF_REPLACEMENT:
-            time = change.election if name == "election_time" else change.failover
-            worst = max(worst, time.value + slack_s)
-        elif 2 * change.downtime_ns < change.to_ns - change.from_ns:
-            continue  # a leader that serves until its lease ends costs the same at any time
-        elif name == "longest_outage":
-            worst = max(worst, (change.to_ns - change.from_ns) / SECOND + slack_s)
-        elif name == "downtime":
-            worst += slack_s
-        elif name == "availability":
-            worst -= slack_s * SECOND / facts.availability.period_ns
-        yield Uncertainty("shared-timing", worst, fields={"faults": [f"{fault} (try {aligned[fault]})"]})
 
 
 def _has_abandoned_handover(facts: Facts) -> bool:

@@ -30,7 +30,6 @@ from protocols.api import (
     timer_fields,
     with_effective_values,
 )
-from sim.caveats.shared_timing import find_shared_timing
 from sim.errors import ScenarioError, UserError, reject_input
 from sim.interface import is_command_line
 from sim.run import topology_of
@@ -177,7 +176,8 @@ def notices_of(scenario: model.Scenario) -> tuple[Finding, ...]:
 
 def warn_of_shared_timing(scenario: model.Scenario) -> tuple[Finding, ...]:
     """Return a warning if the seeds may not vary the timing of some faults. A single run needs none."""
-    faults = [f"{fault} (try {advice})" for fault, advice in find_shared_timing(topology_of(scenario))]
+    start = topology_of(scenario).start_record
+    faults = [f"{start.faults[index]} (try {advice})" for index, advice in start.aligned_faults]
     if len(faults) > _LISTED_FAULTS + 1:
         faults = [*faults[:_LISTED_FAULTS], f"{len(faults) - _LISTED_FAULTS} others"]
     return (Finding("shared-timing", {"faults": faults}),) if faults else ()

@@ -16,52 +16,41 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from math import inf
-from typing import TYPE_CHECKING, NamedTuple
 
 from protocols.api import SECOND, timeout_fields
 from sim.cluster.warm_up import find_periods
 from sim.faults.base import Fault, TimeRange
 from sim.scenario import Scenario
 
-if TYPE_CHECKING:
-    from sim.cluster.topology import Topology
 
-
-class SharedTiming(NamedTuple):
-    """A fault whose timing the seeds may not vary."""
-
-    fault: str  # its name in results
-    advice: str  # what would vary it, such as "`at: 40s..45s`"
-
-
-def find_shared_timing(topology: Topology) -> Iterator[SharedTiming]:
+def find_shared_timing(scenario: Scenario, timer_ns: int) -> Iterator[tuple[int, str]]:
     """Yield each fault at a fixed time, unless the start was random and no earlier fault has undone that.
 
+    Each comes as its index in `faults:`, and the setting that would vary it, such as "`at: 40s..45s`".
     An earlier fault at a random time does not count, since it cannot align the seeds.
     """
-    scenario = topology.scenario
-    periods = find_periods(scenario, topology.timer_ns)
+    periods = find_periods(scenario, timer_ns)
     cycle_ns = _round(max(periods.renewal_ns, periods.workload_ns))
     # Random election timeouts shift the leader's heartbeats, but not a schedule of jobs.
-    has_random_election = _has_random_timeouts(topology) and periods.workload_ns <= periods.timeout_ns
+    has_random_election = _has_random_timeouts(scenario) and periods.workload_ns <= periods.timeout_ns
     has_random_start = scenario.warm_up == "auto" or has_random_election
 
-    fixed: dict[str, Fault] = {}
-    for name, fault in zip(topology.name_faults(), scenario.faults, strict=True):
+    fixed: dict[int, Fault] = {}
+    for index, fault in enumerate(scenario.faults):
         is_part_of_start = fault.fixed_at == 0 and scenario.warm_up == 0
         if _has_fixed_time(fault, cycle_ns) and not is_part_of_start:
-            fixed[name] = fault
+            fixed[index] = fault
 
     aligned_ns = inf  # from when on the seeds may share their timing
     for fault in fixed.values():
         if not (has_random_election and _keeps_timing_random(fault)):
             aligned_ns = min(aligned_ns, fault.first_time[1])
 
-    for name, fault in fixed.items():
+    for index, fault in fixed.items():
         last_ns = fault.first_time[1] if fault.occurs_once else inf
         is_varied = has_random_start and fault.when is None and last_ns <= aligned_ns
         if not is_varied and not _is_repair(fault):
-            yield SharedTiming(name, _advise(scenario, fault, cycle_ns))
+            yield index, _advise(scenario, fault, cycle_ns)
 
 
 def _keeps_timing_random(fault: Fault) -> bool:
@@ -88,11 +77,11 @@ def _has_fixed_time(fault: Fault, cycle_ns: int) -> bool:
     return has_schedule and (fault.jitter or 0) < _choose_jitter_ns(fault, cycle_ns)
 
 
-def _has_random_timeouts(topology: Topology) -> bool:
+def _has_random_timeouts(scenario: Scenario) -> bool:
     """Return whether the protocol draws all its timeouts from ranges, as Raft does."""
-    if topology.protocol.variant_of:
+    if scenario.protocol.spec.variant_of:
         return False  # it may ignore the ranges in its settings
-    parameters = topology.parameters
+    parameters = scenario.protocol.parameters
     timeouts = [getattr(parameters, field.name) for field in timeout_fields(parameters)]
     are_ranges = [isinstance(timeout, tuple) and timeout[0] < timeout[1] for timeout in timeouts if timeout]
     return bool(are_ranges) and all(are_ranges)
