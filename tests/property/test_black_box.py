@@ -25,7 +25,7 @@ from tests.property.generated_scenarios import (
     is_valid,
     mixed,
 )
-from tests.support.black_box import BlackBox, Period
+from tests.support.black_box import BlackBox, Period, time_elections
 
 ROUNDING_S = 1e-6
 """The tables have floats. No other difference is tolerated."""
@@ -95,6 +95,17 @@ def hindered(number: int) -> Written:
     workload = {"name": draw.pick("database-primary", "rate-limiter"), "rate": rate, "arrival": "steady"}
     both = draw.scenario([*faults, second], workload)
     return both if draw.pick(True, False) and is_valid(both) else draw.scenario(faults, workload)
+
+
+def overlapping(number: int) -> Written:
+    """Return a scenario in which further faults hit the leader while a short pause or isolation lasts."""
+    draw = drawn("overlapping", number)
+    first = dealt(["pause", "isolate", "freeze"], number, "first")
+    faults = [{"at": draw.time(1), first: "leader", "for": draw.time(0.03)}]
+    for _ in range(draw.pick(1, 2, 3)):
+        action = draw.pick("crash", "power_off", "pause", "isolate")
+        faults.append({"at": draw.time(1.001, 1.029), action: "leader", "for": draw.time(1, 2)})
+    return draw.scenario(faults)
 
 
 def observed(written: Written) -> tuple[Result, BlackBox]:
@@ -189,20 +200,21 @@ def check_every_change_is_timed(written: Written, result: Result, box: BlackBox)
             assert change["failover_time_at_least"] >= 0
 
 
-def check_election_after_a_halt(written: Written, result: Result, box: BlackBox) -> None:
-    """If the only fault halts the only leader, the election time runs from then until the next claim."""
-    if len(box.faults) != 1 or box.faults[0].action not in ("crash", "power_off", "pause", "freeze"):
-        return
-    fault = box.faults[0]
-    leaders = box.leaders_before(fault.at_ns)
-    successor = next((each for each in box.elections if each.at_ns > fault.at_ns), None)
-    if len(leaders) != 1 or leaders.isdisjoint(fault.targets) or successor is None:
-        return
-    if box.seconds(lambda period: len(period.leaders), fault.at_ns, successor.at_ns) > 0:
-        return  # it resumed first, and the oracle cannot know whether the pause cost it the leadership
-    change = result.leader_changes.set_index("elected_at").loc[successor.at_ns / 1e9]
+def check_election_times(written: Written, result: Result, box: BlackBox) -> None:
+    """The election time runs from when the leader was first halted or isolated, until the next claim.
 
-    assert change["election_time"] == pytest.approx((successor.at_ns - fault.at_ns) / 1e9, abs=ROUNDING_S)
+    It may be longer if something else was wrong before, since the oracle knows nothing of quorums.
+    """
+    changes = result.leader_changes.set_index("elected_at")
+    for election in time_elections(box):
+        elected_s = election.elected_ns / 1e9
+        if releases_lock(written) and elected_s not in changes.index:
+            continue
+        measured_s = changes.loc[elected_s, "election_time"]
+        expected_s = (election.elected_ns - election.failed_ns) / 1e9
+
+        assert measured_s >= expected_s - ROUNDING_S
+        assert measured_s <= expected_s + ROUNDING_S or not election.is_exact
 
 
 def check_downtime(written: Written, result: Result, box: BlackBox) -> None:
@@ -262,7 +274,7 @@ CHECKS = (
     check_split_brain,
     check_number_of_changes,
     check_every_change_is_timed,
-    check_election_after_a_halt,
+    check_election_times,
     check_downtime,
     check_outages,
     check_confirmations,
@@ -287,8 +299,8 @@ def expect_known_difference(request: pytest.FixtureRequest) -> None:
 
 
 def list_cases() -> Iterator[object]:
-    """Yield each generator with each number. Ten are fast tests, and the later deals are in the soak."""
-    for generate, fast_count in ((mixed, 4), (halted, 3), (hindered, 3)):
+    """Yield each generator with each number. A few are fast tests, and the later deals are in the soak."""
+    for generate, fast_count in ((mixed, 4), (halted, 3), (hindered, 3), (overlapping, 3)):
         for number in range(2 * len(PROTOCOLS)):
             marks = []
             if number >= fast_count:
@@ -306,6 +318,15 @@ def test_results_agree_with_the_oracle(generate: Callable[[int], Written], numbe
 
     for check in CHECKS:
         check(written, result, box)
+
+
+@pytest.mark.slow
+def test_oracle_times_most_elections_under_overlapping_faults_exactly() -> None:
+    """Otherwise `check_election_times` could pass without comparing anything."""
+    boxes = [observed(overlapping(number))[1] for number in range(10)]
+    timed = [box for box in boxes if any(election.is_exact for election in time_elections(box))]
+
+    assert len(timed) > len(boxes) / 2
 
 
 @pytest.mark.slow

@@ -35,6 +35,8 @@ from sim.trace.records import (
 )
 
 STORE = "r1"
+VISIBLE_FAULTS = ("crash", "power_off", "pause", "freeze", "isolate", "partition")
+"""The faults whose whole effect is on processes and links."""
 Span = tuple[int, int]
 """The beginning and the end of a time."""
 
@@ -55,6 +57,16 @@ class Period:
         if not self.leaders:
             return 1.0
         return len(self.failing) / len(self.clients) if self.clients else 0.0
+
+
+@dataclass(frozen=True)
+class Disturbance:
+    """A time in which some processes are down or paused, or some links are cut, and that does not change."""
+
+    from_ns: int
+    to_ns: int
+    halted: frozenset[str]
+    cut: frozenset[tuple[str, str]]
 
 
 class BlackBox:
@@ -79,6 +91,7 @@ class BlackBox:
         self.events = [each for each in records if isinstance(each, seen)]
         self.elections = [each for each in self.events if isinstance(each, BecameLeader)]
         self.halts = [each for each in self.events if isinstance(each, Crashed | Paused)]
+        self.disturbances = list(self._find_disturbances())
         self.messages = [record for record in records if isinstance(record, Message)]
         self.saves = [record for record in records if isinstance(record, SaveStarted)]
         self.operations = [record for record in records if isinstance(record, Operation)]
@@ -91,6 +104,23 @@ class BlackBox:
             client: merge([*self._failures(client), *self._find_silences(client)]) for client in self.clients
         }
         self.periods = list(self._periods())
+
+    def _find_disturbances(self) -> Iterator[Disturbance]:
+        kinds = (Crashed, Paused, Started, Resumed, LinksCut, LinksHealed, RunEnded)
+        changes = [record for record in self.records if isinstance(record, kinds)]
+        halted: frozenset[str] = frozenset()
+        cut: frozenset[tuple[str, str]] = frozenset()
+        for change, following in pairwise(changes):
+            if isinstance(change, Crashed | Paused):
+                halted |= {change.node}
+            elif isinstance(change, Started | Resumed):
+                halted -= {change.node}
+            elif isinstance(change, LinksCut):
+                cut = cut.union(change.links)
+            elif isinstance(change, LinksHealed):
+                cut = cut.difference(change.links)
+            if (halted or cut) and change.at_ns < following.at_ns:
+                yield Disturbance(change.at_ns, following.at_ns, halted, cut)
 
     def is_timely(self, request: Operation) -> bool:
         """Return whether the request succeeded within the client timeout."""
@@ -119,7 +149,30 @@ class BlackBox:
             if request.at_ns >= until_ns and not self.is_timely(request):
                 success_ns = successes[bisect_right(successes, request.at_ns)]
                 until_ns = min(success_ns, self._runs_until(client, request.at_ns))
-                yield request.at_ns, until_ns
+                yield request.at_ns, self._find_idle_ns(own, request.at_ns, until_ns)
+
+    def _find_idle_ns(self, own: list[Operation], failed_ns: int, until_ns: int) -> int:
+        """Return from when a failing client was idle after it had found no leader, or else `until_ns`."""
+        success = next((each for each in own if each.completed_at_ns == until_ns), None)
+        if success is None or not self.is_timely(success):
+            return until_ns
+        earlier = [each for each in own if failed_ns <= each.at_ns < success.at_ns]
+        if not earlier or any(each.completed_at_ns < 0 for each in earlier):
+            return until_ns
+        last = max(earlier, key=lambda each: each.completed_at_ns)
+        was_idle = success.at_ns - last.completed_at_ns > self.start.client_timeout_ns
+        if was_idle and self._may_have_lacked_leader(last.at_ns, last.completed_at_ns):
+            return last.completed_at_ns
+        return until_ns
+
+    def _may_have_lacked_leader(self, from_ns: int, to_ns: int) -> bool:
+        """Return whether a process was halted, a link was cut or the leader changed between two times."""
+        claims = [each for each in self.events if isinstance(each, BecameLeader | LostLeadership)]
+        earlier = [claim for claim in claims if claim.at_ns <= from_ns]
+        is_vacant = not earlier or isinstance(earlier[-1], LostLeadership)
+        has_changed = any(from_ns <= claim.at_ns <= to_ns for claim in claims)
+        is_disturbed = any(each.from_ns < to_ns and from_ns < each.to_ns for each in self.disturbances)
+        return is_vacant or has_changed or is_disturbed
 
     def list_arrivals(self, client: str) -> list[int]:
         """Return when the client received what it is there for. A repetition is worth nothing."""
@@ -223,6 +276,17 @@ class BlackBox:
         )
 
 
+def join(spans: Iterable[Span]) -> list[Span]:
+    """Return spans that are in order and do not overlap, with those that touch made one."""
+    joined: list[Span] = []
+    for from_ns, to_ns in spans:
+        if joined and joined[-1][1] == from_ns:
+            joined[-1] = joined[-1][0], to_ns
+        else:
+            joined.append((from_ns, to_ns))
+    return joined
+
+
 def merge(spans: Iterable[Span]) -> list[Span]:
     """Return the same times in order, and without overlaps."""
     merged: list[Span] = []
@@ -232,6 +296,57 @@ def merge(spans: Iterable[Span]) -> list[Span]:
         else:
             merged.append((from_ns, to_ns))
     return merged
+
+
+# Elections ---------------------------------------------------------------------------------------
+
+
+@dataclass(frozen=True)
+class TimedElection:
+    """An election that replaced a leader which was halted or isolated when it lost its role."""
+
+    failed_ns: int  # since when it had been so without a break, whatever faults began or ended meanwhile
+    elected_ns: int
+    is_exact: bool  # whether all was well until `failed_ns`, so that it cannot have failed earlier
+
+
+def time_elections(box: BlackBox) -> Iterator[TimedElection]:
+    """Yield the elections whose start can be seen from outside, however many faults overlap."""
+    for old, new in pairwise(box.elections):
+        losses = (each for each in box.events if isinstance(each, LostLeadership) and each.node == old.node)
+        lost_ns = min([new.at_ns, *(loss.at_ns for loss in losses if loss.at_ns > old.at_ns)])
+        is_announcement = old.node == new.node and lost_ns == new.at_ns  # as in Bully
+        if is_announcement or len(box.leaders_before(old.at_ns + 1)) != 1:
+            continue
+        disabling = [each for each in box.disturbances if _is_disabled(box, old.node, each)]
+        for from_ns, to_ns in join((each.from_ns, each.to_ns) for each in disabling):
+            if old.at_ns < from_ns <= lost_ns <= to_ns and from_ns < box.start.duration_ns:
+                yield TimedElection(from_ns, new.at_ns, _was_well_until(box, from_ns))
+
+
+def _is_disabled(box: BlackBox, node: str, disturbance: Disturbance) -> bool:
+    """Return whether a node is halted, or has no link to or from any other contender or server."""
+    others = {*box.start.contenders, *box.start.servers} - {node}
+    links = {(node, other) for other in others} | {(other, node) for other in others}
+    return node in disturbance.halted or links <= disturbance.cut
+
+
+def _was_well_until(box: BlackBox, at_ns: int) -> bool:
+    """Return whether a fault began then, and the earlier ones were over and had no hidden effect."""
+    earlier = [fault for fault in box.faults if fault.at_ns < at_ns]
+    are_visible = all(fault.action in VISIBLE_FAULTS for fault in earlier)
+    are_over = not any(each.from_ns < at_ns <= each.to_ns for each in box.disturbances)
+    return are_visible and are_over and any(fault.at_ns == at_ns for fault in box.faults)
+
+
+def find_longest_wait_ns(box: BlackBox) -> int:
+    """Return the longest stretch in which no running node claimed to lead, or the store was halted."""
+    store_halts = [(each.from_ns, each.to_ns) for each in box.disturbances if STORE in each.halted]
+    vacancies = [(each.from_ns, each.to_ns) for each in box.periods if not each.leaders]
+    waits = join(merge([*store_halts, *vacancies]))
+    return max(
+        (to_ns - from_ns for from_ns, to_ns in waits if 0 < from_ns < box.start.duration_ns), default=0
+    )
 
 
 # Downtime ----------------------------------------------------------------------------------------
