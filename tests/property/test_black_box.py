@@ -205,12 +205,12 @@ def check_election_times(written: Written, result: Result, box: BlackBox) -> Non
 
     It may be longer if something else was wrong before, since the oracle knows nothing of quorums.
     """
-    changes = result.leader_changes.set_index("elected_at")
+    times_s = {row["elected_at"]: row["election_time"] for row in result.leader_changes.to_dict("records")}
     for election in time_elections(box):
         elected_s = election.elected_ns / 1e9
-        if releases_lock(written) and elected_s not in changes.index:
+        if releases_lock(written) and elected_s not in times_s:
             continue
-        measured_s = changes.loc[elected_s, "election_time"]
+        measured_s = times_s[elected_s]
         expected_s = (election.elected_ns - election.failed_ns) / 1e9
 
         assert measured_s >= expected_s - ROUNDING_S
