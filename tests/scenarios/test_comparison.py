@@ -211,14 +211,21 @@ def test_only_the_zookeeper_leader_believes_that_it_leads_on_resuming() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", WITH_A_STORE)
 def test_fencing_rejects_the_write_that_a_paused_leader_was_preparing(protocol: str) -> None:
-    """The leader is preparing a write for half of the time."""
+    """The leader is preparing a write for half of the time.
+
+    On resuming, ZooKeeper's leader also begins the requests that have queued up. A fenced store refuses their
+    reads, but an unfenced one lets them go on to a stale write.
+    """
     fenced = demo("paused-leader", protocol)
     unfenced = simulate("paused-leader", protocol, {"workload.fenced": False})
     without_work = simulate("paused-leader", protocol, {"workload.work": "0ms"})
 
     assert fenced.rejected_writes.sum() > 0
     assert fenced.lost_writes.sum() == 0
-    assert list(unfenced.stale_writes) == list(fenced.rejected_writes)
+    if protocol == "lease":
+        assert list(unfenced.stale_writes) == list(fenced.rejected_writes)
+    else:
+        assert (unfenced.stale_writes > fenced.rejected_writes).all()
     assert unfenced.lost_writes.sum() > 0
     assert without_work.rejected_writes.sum() == 0
 
