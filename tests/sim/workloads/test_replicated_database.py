@@ -103,14 +103,12 @@ def test_a_position_includes_only_what_precedes_the_point_of_its_promotion() -> 
 def test_a_client_that_is_cut_off_alone_does_not_stall_the_primary() -> None:
     """The other client is served throughout, however long the gaps between its writes are.
 
-    The outage of the first lasts until its next success.
+    The first is idle when the partition ends, and its next write succeeds, so its outage ends at 13 s.
     """
     alone = {"at": "1s", "partition": [["c1"], ["n1", "n2", "s1"]], "for": "12s"}
     result = leadersim.run(database_scenario(alone, rate="0.5/s", arrival="poisson"), trace="full")
-    served = result.operations.query("client == 'c1' and outcome == 'ok' and invoked_at > 1")
-    to_s = served.completed_at.min()
     (early,) = result.outages.query("start < 13")[["start", "end", "downtime"]].values.tolist()
-    assert early == pytest.approx([1, to_s, (to_s - 1) / 2], abs=1e-9)  # times are whole nanoseconds
+    assert early == pytest.approx([1, 13, 12 / 2], abs=1e-9)  # times are whole nanoseconds
 
 
 def with_late_discovery(deadline: str) -> leadersim.Result:
