@@ -218,7 +218,7 @@ packet-loss:
     protocol: {name: raft, nodes: 3}
     faults:
       - {at: 5s, degrade: {loss: 20%}, for: 110s}
-  changes: [{fault: 0, count: 116, from_last_contact: true, election: 0.0347, failover: 0.0485}]
+  changes: [{fault: 0, count: 116, from_last_contact: true, election: 0.0347, failover: 0.0482}]
   per_run: {downtime: 0.354, availability_percent: 99.7, stale_leader: 0.0161}
 
 # The primary reaches all members, so the cut does not impair it and the clock starts at its crash.
