@@ -20,7 +20,7 @@ from analysis.measures.election_time import LeaderChange, find_leader_changes
 from analysis.measures.fault_history import FaultHistory, FaultSpan, ListedFault, fault_spans, list_faults
 from analysis.measures.interruptions import Interruption
 from analysis.measures.leaderships import Leadership, find_leaderships
-from analysis.measures.outages import Outage, find_outages, find_recovery_timeouts
+from analysis.measures.outages import Outage, find_outages, find_recovery_timeouts, find_surplus
 from analysis.measures.split_brain import SplitBrain, find_split_brain, is_split
 from analysis.measures.timeline import Interval, Timeline, build_timeline
 from protocols.api import MS
@@ -161,7 +161,8 @@ class Facts:
         return [fault for fault in self.of(FaultStarted) if fault.category == "daemon"]
 
     @cached_property
-    def _history(self) -> FaultHistory:
+    def history(self) -> FaultHistory:
+        """The faults that hit a node, for looking them up by time."""
         return FaultHistory(self.start, self.faults)
 
     @cached_property
@@ -176,12 +177,12 @@ class Facts:
 
     @cached_property
     def _all_changes(self) -> list[LeaderChange]:
-        return list(find_leader_changes(self.run.records, self.timeline, self._history))
+        return list(find_leader_changes(self.run.records, self.timeline, self.history))
 
     @cached_property
     def outages(self) -> list[Outage]:
         """The periods after the first effective leader in which some client was not served."""
-        return list(find_outages(self.start, self.timeline, self._history, self.leader_changes))
+        return list(find_outages(self.start, self.timeline, self.history, self.leader_changes))
 
     @property
     def ends_in_outage(self) -> bool:
@@ -192,13 +193,20 @@ class Facts:
 
     @cached_property
     def downtime_after_end_ns(self) -> int:
-        """The downtime after the scenario's `duration`: during the watch, and until the last outage ended."""
+        """The downtime after the scenario's `duration`: during the watch, and until the last outage ended.
+
+        Steady harm counts only for one `duration`; see `find_surplus`.
+        """
         timeline = self.timeline
         ends_ns = [timeline.watched_ns]
         ends_ns.append(timeline.to_ns if self.first_leader_ns is None else self.first_leader_ns)
         if self.outages:
             ends_ns.append(self.outages[-1].to_ns)
-        return measure_downtime_ns(timeline, self.availability.to_ns, min(max(ends_ns), timeline.to_ns))
+        end_ns = min(max(ends_ns), timeline.to_ns)
+        downtime_ns = measure_downtime_ns(timeline, self.availability.to_ns, end_ns)
+        for from_ns, to_ns in find_surplus(self.start, timeline):
+            downtime_ns -= measure_downtime_ns(timeline, from_ns, min(to_ns, end_ns))
+        return downtime_ns
 
     @cached_property
     def recovery_timeouts(self) -> list[Interval]:
@@ -224,7 +232,7 @@ class Facts:
     def split_brain(self) -> list[SplitBrain]:
         """The split-brain incidents."""
         writes = self.of(WriteReachedStore)
-        return find_split_brain(self.start, self.timeline, self._history, self._all_changes, writes)
+        return find_split_brain(self.start, self.timeline, self.history, self._all_changes, writes)
 
     @property
     def ends_in_split_brain(self) -> bool:

@@ -20,12 +20,12 @@ def test_work_that_came_due_in_a_pause_is_finished(protocol: str) -> None:
     assert all(leadersim.run(scenario, seed=seed).metrics["stale_writes"] for seed in range(6))
 
 
-@pytest.mark.parametrize(("hold", "has_warning"), [("1min", True), ("10ms", False)])
-def test_a_result_says_if_cancelled_work_would_have_been_late(hold: str, has_warning: bool) -> None:
+@pytest.mark.parametrize(("hold", "overlaps"), [("1min", True), ("10ms", False)])
+def test_a_holder_that_loses_its_lock_finishes_its_work(hold: str, overlaps: bool) -> None:
     lock = f"workload={{name: distributed-lock, hold: [{hold}, {hold}], gap: 1ms, resign: false}}"
     scenario = load("{at: 2s, partition: [leader, servers]}", lock, "warm_up=1s", "duration=8s")
 
-    assert ("work-cancelled" in list_codes(leadersim.run(scenario))) == has_warning
+    assert bool(leadersim.run(scenario).metrics["anomalies.two_in_critical_section"]) == overlaps
 
 
 @pytest.mark.parametrize("length", [", for: 10s", ", for: 60s", ""])
@@ -59,3 +59,19 @@ def test_an_earlier_pause_does_not_align_the_writes_of_all_seeds(workload: str) 
     scenario = load(faults, f"workload={{name: {workload}, work: 100ms}}", "duration=10s")
 
     assert any(leadersim.run(scenario, seed=seed).metrics["stale_writes"] for seed in range(10))
+
+
+def test_the_run_waits_for_late_work_of_a_node_that_leads_again() -> None:
+    """The first leader begins a job at 19 s, and writes at 39 s. By 33 s, it has replaced its successor."""
+    faults = "{at: 21s, partition: [leader, servers], for: 6s}, {at: 28s, crash: leader}"
+    jobs = "workload={name: job-scheduler, interval: 20s, work: 19999ms}"
+
+    result = leadersim.run(load(faults, jobs, "protocol.nodes=2", "warm_up=1s"))
+
+    assert result.metrics["stale_writes"]
+
+
+def test_work_ends_with_its_process() -> None:
+    result = leadersim.run(load("{at: 2s, crash: leader}", BUSY_JOBS, "duration=10s"))
+
+    assert result.status == "pass"
