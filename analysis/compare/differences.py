@@ -87,14 +87,12 @@ def describe_differences(
         obstacle = find_obstacle(first, second)
         if not obstacle and first.runs < FEWEST_FOR_A_MEAN:
             obstacle = f"that needs {FEWEST_FOR_A_MEAN} seeds"
+        changes = _name_changes(scenarios.get(first, {}), scenarios.get(second, {})) if first.folder else ""
         if not obstacle:
-            changes = (
-                _name_changes(scenarios.get(first, {}), scenarios.get(second, {})) if first.folder else ""
-            )
             yield Paragraph(f"{name(second)} minus {name(first)}, paired by seed{changes}:")
             yield _tabulate(first, second)
         elif first.folder:
-            obstacles.append(obstacle)
+            obstacles.append(obstacle + changes)
     for obstacle in dict.fromkeys(obstacles):
         yield Paragraph(f"No difference is calculated between rows, because {obstacle}.", minor=True)
 

@@ -91,7 +91,8 @@ def _build_panel(summaries: Sequence[Summary], name: str) -> Panel:
             name, anomaly_title(name) if name in ANOMALY_CODES else "a write rejected by fencing"
         )
     statistic = "mean (s)" if find_unit(name) == "seconds" else "mean per run"
-    return Panel(name.replace("_", " ").capitalize(), statistic, partial(_find_mean, name), _start_at_zero)
+    title = name.removeprefix("anomalies.").replace("_", " ").replace(".", " ").capitalize()
+    return Panel(title, statistic, partial(_find_mean, name), _start_at_zero)
 
 
 def _count_runs_with(metric: str, problem: str) -> Panel:

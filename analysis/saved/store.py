@@ -69,8 +69,7 @@ class SweepStore:
                         delete(path)
         elif any(self.spans()):
             raise UserError(f"{self.folder}: has parts of a sweep, but no sweep.json; use another directory")
-        if sum(span.length for span in self.spans()) < sweep.planned:
-            delete(self.folder / sweeps.CHECKS)  # those of fewer runs, if the sweep grows
+        delete(self.folder / sweeps.CHECKS)  # they belong to the old description; `finish` writes them again
         sweeps.write_description(self.folder, sweep, self._identity)
 
     def finish(self, summaries: Sequence[Summary]) -> None:

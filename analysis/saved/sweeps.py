@@ -2,8 +2,10 @@
 
 from __future__ import annotations
 
+import hashlib
 import json
 import platform
+from collections import Counter
 from collections.abc import Collection, Mapping, Sequence
 from contextlib import suppress
 from dataclasses import asdict, dataclass
@@ -152,7 +154,13 @@ def write_merged_checks(folder: Path, summaries: Sequence[Summary]) -> None:
     for summary in summaries:
         checks = None if summary.is_unfinished else json.loads(write_checks(summary.checks))
         merged.append({"runs": summary.runs, "checks": checks})
-    write_text(folder / CHECKS, json.dumps(merged, indent=2) + "\n")
+    saved = {"checksum": _compute_checksum(read_description(folder), merged), "configurations": merged}
+    write_text(folder / CHECKS, json.dumps(saved, indent=2) + "\n")
+
+
+def _compute_checksum(description: Mapping[str, Any], merged: object) -> str:
+    """Return what ties the checks to their sweep, so that it never takes the verdict of another."""
+    return hashlib.sha256(json.dumps([description, merged], sort_keys=True).encode()).hexdigest()
 
 
 # Reading -----------------------------------------------------------------------------------------
@@ -177,7 +185,7 @@ def read(folder: Path, tables: Collection[str] = STORED) -> SavedSweep:
         raise TraceError(f"{folder / DESCRIPTION}: not the description of a sweep: {error!r}") from error
     for owner, part in zip(owners, finished, strict=True):
         owner.tables.add(parts.read(folder, tables, part))
-    _restore_merged_checks(folder / CHECKS, summaries)
+    _restore_merged_checks(folder / CHECKS, description, summaries, finished)
     begun = dict.fromkeys(owners) or summaries[:1]
     return SavedSweep({summary: scenarios[summary] for summary in begun}, planned, notices)
 
@@ -251,17 +259,28 @@ def _read_summary(described: Mapping[str, Any]) -> Summary:
     return summary
 
 
-def _restore_merged_checks(path: Path, summaries: Sequence[Summary]) -> None:
+def _restore_merged_checks(
+    path: Path, description: Mapping[str, Any], summaries: Sequence[Summary], finished: Sequence[Span]
+) -> None:
     """Give each summary the checks that `write_merged_checks` saved for its runs, if there are any."""
     try:
-        merged = json.loads(read_file(path, SIZE_MAX))
-        for summary, saved in zip(summaries, merged, strict=True):
-            has_same_runs = saved["runs"] == summary.runs  # or else the sweep has begun to grow
-            if has_same_runs and saved["checks"] is not None:
+        contents = json.loads(read_file(path, SIZE_MAX))
+        merged = contents["configurations"]
+        if contents["checksum"] != _compute_checksum(description, merged):
+            raise ValueError(f"it does not belong to this {DESCRIPTION}, or one of them was edited")
+        runs = Counter[int]()
+        for part in finished:
+            runs[part.configuration] += part.length
+        for index, (summary, saved) in enumerate(zip(summaries, merged, strict=True)):
+            if saved["runs"] != runs[index]:
+                raise ValueError(f"it is for {saved['runs']} runs, but the folder `runs` has {runs[index]}")
+            if saved["checks"] is not None:
                 summary.saved_checks = parse_checks(migrations.upgrade_checks(json.dumps(saved["checks"])))
     except FileNotFoundError:
         return  # the sweep was interrupted, or is from 7.0 or 7.1
     except OSError as error:
         raise TraceError(f"cannot read {path}: {error.strerror}") from error
     except _DAMAGE as error:
-        raise TraceError(f"{path}: damaged: {one_line(error)}") from error
+        raise TraceError(
+            f"{path}: damaged: {one_line(error)}. Delete it to have the saved runs judged again"
+        ) from error

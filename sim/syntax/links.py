@@ -177,7 +177,7 @@ def _read_matrix(written: object, context: Context) -> RoundTrips:
         for source, row in written.items():
             with at(source):
                 if not isinstance(row, Mapping):
-                    raise ValueError("expected a mapping such as {b: 30ms}")
+                    raise ValueError("expected one region, with its round trips, as in {eu: {us: 80ms}}")
                 for target, trip in row.items():
                     with at(source, target):
                         cells[source, target] = quantities.duration(trip)
@@ -312,6 +312,9 @@ class Network(LinkChanges):
             meant = {"place": {str(node): name for name in regions for node in regions[name]}}
             found = "lists of nodes in `regions`"
         place = meant.get("place")
+        if isinstance(place, Mapping) and {type(nodes) for nodes in place.values()} == {tuple}:
+            place = meant["place"] = {str(node): name for name in place for node in place[name]}
+            found = "lists of nodes in `place`"
         if isinstance(latencies, Mapping) and isinstance(place, Mapping) and "matrix" not in meant:
             used = dict.fromkeys(map(str, place.values()))
             if matrix := _guess_matrix(latencies, used):

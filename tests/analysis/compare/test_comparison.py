@@ -156,8 +156,8 @@ def test_the_table_and_the_conclusion_say_that_a_leader_was_not_replaced() -> No
 
 
 def test_the_conclusion_says_how_little_few_runs_exclude() -> None:
-    """Six runs all miss what happens in 39 % of the runs with a probability of 0.61 ** 6, which is 5 %."""
-    assert "hits 39% of all runs" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
+    """Six runs all miss what happens in 46 % of the runs with a probability of 0.54 ** 6, which is 2.5 %."""
+    assert "hits 46% of all runs" in words(Comparison([at(label, 10, *[failover(S)] * 6) for label in "AB"]))
 
 
 def test_the_headings_name_no_interval_that_three_runs_cannot_give() -> None:

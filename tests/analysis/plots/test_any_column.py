@@ -35,7 +35,7 @@ def list_curves(ax: Any) -> dict[str, Any]:
 
 @pytest.mark.slow
 def test_every_numeric_column_is_accepted(sweep: leadersim.Sweep) -> None:
-    for column in sweep.runs.select_dtypes("number"):
+    for column in sweep.runs.select_dtypes("number").columns:
         assert sweep.plot(metric=column).figure.axes
         assert plots.failover_cdf(sweep, column).figure.axes
 

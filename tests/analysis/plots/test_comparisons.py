@@ -137,13 +137,12 @@ def test_a_refused_combination_is_a_gap_in_a_line_and_a_row_without_a_bar() -> N
 
 
 def test_a_wrong_axis_or_metric_is_refused_with_the_choices() -> None:
-    """These runs have no workload, so they cannot count stale writes."""
     summaries = [at("A", 10, failover(S)), at("A", 20, failover(S))]
 
     with pytest.raises(UserError, match=f"choose from {LATENCY}"):
         draw(*summaries, x="latency")
-    with pytest.raises(UserError, match="choose from election_time, availability, split_brain_probability"):
-        draw(*summaries, metric="stale_writes")
+    with pytest.raises(UserError, match=r"choose from split_brain_probability, .*election_time"):
+        draw(*summaries, metric="speed")
 
 
 @pytest.mark.slow

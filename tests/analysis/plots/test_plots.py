@@ -197,7 +197,7 @@ def test_cdf_does_not_complete_a_failover_that_did_not_end() -> None:
     x, y = line(ax)
 
     assert (x[:2], y) == ([0, pytest.approx(0.28)], [0, 0.5, 0.5])
-    assert "all: median 0.28 s, max > 5.0 s, 1 of 2 not recovered" in texts(ax)
+    assert "all: median 0.28 s, max > 5.0 s, 1 of 2 unfinished" in texts(ax)
 
 
 def test_failover_phases_has_a_bar_per_phase_and_counts_those_not_recovered() -> None:
@@ -205,7 +205,7 @@ def test_failover_phases_has_a_bar_per_phase_and_counts_those_not_recovered() ->
     ax = plots.failover_phases(three_elections(), by="protocol")
 
     assert [round(patch.get_width(), 3) for patch in ax.patches] == [0.2, 0.05, 0.03, 0.02]  # type: ignore[attr-defined]
-    assert any("0.30 s" in text and "1 not recovered" in text for text in texts(ax))
+    assert any("0.30 s" in text and "1 unfinished" in text for text in texts(ax))
     assert len(plots.failover_phases(three_elections()).get_yticklabels()) == 2
 
 

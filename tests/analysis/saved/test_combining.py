@@ -131,6 +131,14 @@ def test_a_metric_that_only_one_row_has_gets_no_difference() -> None:
     assert found["mean"]["downtime"] > 0
 
 
+def test_a_third_folder_is_not_silently_left_out_of_the_difference() -> None:
+    for name in ("main", "same", "pr"):
+        save(name)
+
+    with pytest.raises(UserError, match="name two positions"):
+        read("main", "same", "pr").difference()
+
+
 def test_other_seeds_or_releases_are_not_paired() -> None:
     save("main")
     save("pr", 2)

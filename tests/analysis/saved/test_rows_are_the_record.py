@@ -126,7 +126,24 @@ def test_an_emptied_result_is_not_taken_for_a_missing_one(tmp_path: Path) -> Non
         read(tmp_path)
 
 
-@pytest.mark.parametrize("text", ["", "[]", '[{"runs": 2}]', '[{"runs": 2, "checks": []}]'])
+def test_the_verdict_of_another_sweep_is_refused(tmp_path: Path) -> None:
+    for name, limit in {"failed": "< 1ms", "passed": "< 1min"}.items():
+        leadersim.sweep(CRASH | {"expect": {"election_time": limit}}, seeds=2, out=tmp_path / name, jobs=1)
+    (tmp_path / "passed/checks.json").replace(tmp_path / "failed/checks.json")
+
+    with pytest.raises(TraceError, match="does not belong to this sweep"):
+        read(tmp_path / "failed")
+
+
+def test_a_finished_sweep_that_has_lost_runs_is_refused(tmp_path: Path) -> None:
+    leadersim.sweep(CRASH, seeds=2, out=tmp_path, jobs=1)
+    max((tmp_path / "runs").iterdir()).unlink()
+
+    with pytest.raises(TraceError, match="it is for 2 runs"):
+        read(tmp_path)
+
+
+@pytest.mark.parametrize("text", ["", "[]", "{}", '{"checksum": "", "configurations": []}'])
 def test_damaged_checks_of_a_sweep_are_refused(text: str, tmp_path: Path) -> None:
     leadersim.sweep(CRASH, seeds=2, out=tmp_path, jobs=1)
     (tmp_path / "checks.json").write_text(text)

@@ -275,7 +275,7 @@ def test_exception_in_code_of_users_fails_their_runs(
 
     assert status(["run", "leader-crash", "--protocol", "broken:SPEC", "--seeds", "2", "--jobs", "1"]) == 1
     text = " ".join(capsys.readouterr().out.split())
-    assert f"ZeroDivisionError: oops (in your code, {tmp_path / 'broken.py'})" in text
+    assert "ZeroDivisionError: oops (in your code, broken.py)" in text
 
 
 def test_more_seeds_than_can_be_counted_are_invalid_input() -> None:

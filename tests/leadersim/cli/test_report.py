@@ -69,7 +69,7 @@ def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> N
     """The message names the files that were looked for."""
     assert status(["report", str(tmp_path), "-o", "x.png"]) == 2
     assert capsys.readouterr().err == (
-        f"leadersim: {tmp_path}: neither a trace file nor a directory with trace.jsonl\n"
+        f"leadersim: {tmp_path}: neither a trace file nor a directory with trace.jsonl or sweep.json\n"
     )
 
 

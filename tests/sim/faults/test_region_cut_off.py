@@ -31,7 +31,8 @@ def list_targets(scenario: dict[str, Any]) -> set[str]:
 @pytest.mark.parametrize("store", ["east", "west", "eu"])
 def test_others_equals_the_other_regions_spelled_out(protocol: str, store: str) -> None:
     def run(others: object) -> tuple[str, str]:
-        faults = [{"partition": ["region east", others]}, {"cut": {"from": "region east", "to": others}}]
+        cut = {"from": "region east", "to": others}
+        faults: list[dict[str, Any]] = [{"partition": ["region east", others]}, {"cut": cut}]
         first, second = (leadersim.run(build(protocol, {"r1": store}, fault)).digest for fault in faults)
         return first, second
 

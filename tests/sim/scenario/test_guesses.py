@@ -222,8 +222,8 @@ def test_the_name_of_a_region_is_corrected_to_its_selector() -> None:
 
 @pytest.mark.parametrize("protocol", ["raft", "lease"])
 def test_a_missing_server_gets_the_words_that_are_valid_in_its_place(protocol: str) -> None:
-    assert "`servers`, `majority`" in str(refuse(f"protocol: {protocol}\nfaults: [{{at: 1s, crash: s2}}]"))
-    assert "; `servers` suits" in str(refuse(f"protocol: {protocol}\nclocks: {{offset: {{s2: 1s}}}}"))
+    assert "; `majority`, `a server`" in str(refuse(f"protocol: {protocol}\nfaults: [{{at: 1s, crash: s2}}]"))
+    assert "suit" not in str(refuse(f"protocol: {protocol}\nclocks: {{offset: {{s2: 1s}}}}"))
 
 
 @pytest.mark.parametrize(
