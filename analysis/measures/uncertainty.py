@@ -20,6 +20,7 @@ from analysis.measures.facts import Facts
 from analysis.measures.late_writes import find_isolations, was_replaced_while_absent
 from analysis.measures.metrics import ANOMALY_PREFIX, METRICS, Metrics
 from analysis.measures.timeline import overlap_ns
+from analysis.measures.untested_phases import find_untested_phases
 from protocols.api import SECOND
 from protocols.common.tcp import ORPHAN_RETRY_LIMIT
 from sim.trace.records import ReadsChecked
@@ -28,6 +29,7 @@ Fix = Mapping[str, str | int | list[str]]
 """Values for a scenario by their paths, as `--set` takes them. A number is of seconds, or else of `seeds`."""
 NO_FIX: Fix = {}
 NOTHING_TO_TIME = "nothing-to-time"
+UNTESTED_PHASE = "untested-phase"
 EXPECT_NOT_RECOVERED = "expect.not_recovered"
 
 _WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
@@ -71,6 +73,9 @@ def find_uncertainties(
     if name in _WORST_SERVICE:
         yield from _find_unseen_downtime(facts, name, value)
     yield from _find_unseen_waits(facts, name, value)
+    for phase in find_untested_phases(facts, name, value):
+        fields = {"fault": phase.fault, "advice": phase.advice, "duration": phase.delay_s}
+        yield Uncertainty(UNTESTED_PHASE, phase.worst, fields=fields)
     if name == "handover_time" and _has_abandoned_handover(facts):
         yield Uncertainty("handover-abandoned")
     is_of_workload = problem in _PROBLEMS_OF_A_STORE or is_anomaly

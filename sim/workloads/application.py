@@ -17,7 +17,7 @@ from protocols.api import Handler, Host, NodeId, Outcome, Reply, Request
 from sim.errors import CannotBeFenced
 from sim.rng.distributions import Constant, Distribution
 from sim.rng.sampling import Sampler
-from sim.trace.records import WorkCancelled, WritePending
+from sim.trace.records import WritePending
 from sim.workloads.connection_pool import ConnectionPool
 from sim.workloads.registry import RESOURCE
 from sim.workloads.resource import (
@@ -50,6 +50,13 @@ class _Call(NamedTuple):
     deadline_ns: int | None
 
 
+class _Work(NamedTuple):
+    """Work that has passed a leadership check in `term`. `finish` sends its write."""
+
+    term: int
+    finish: Callable[[], None]
+
+
 class StoreRequests:
     """Sends requests to the resource, and retries each one until it is answered or its term has ended.
 
@@ -64,6 +71,7 @@ class StoreRequests:
         self._pending: dict[int, _Call] = {}
         self._retry_ns = retry_ns
         self.retry_budget = inf  # the most retries in any period of `retry_ns`; the others wait their turn
+        self.ended_terms: set[int] = set()  # a request in one of these is sent once, and gets no callback
         self._retried_ns: deque[int] = deque()
         self._retries: TimerQueue[int] = TimerQueue(node.host, "call retry", self._retry)
 
@@ -96,10 +104,11 @@ class StoreRequests:
         self._node.trace.emit("store_requested", self._node.name, self._number + 1, within_ns)
 
     def _send(self, request: StoreWrite | StoreRead, then: OnReply, patience_ns: int | None = None) -> None:
-        self._node.trace.emit("store_requested", self._node.name, request.number, 0, patience_ns)
-        deadline_ns = None if patience_ns is None else self._node.now + patience_ns
-        self._pending[request.number] = _Call(request, then, deadline_ns)
-        self._retries.add(self._retry_ns, request.number)
+        if request.term not in self.ended_terms:
+            self._node.trace.emit("store_requested", self._node.name, request.number, 0, patience_ns)
+            deadline_ns = None if patience_ns is None else self._node.now + patience_ns
+            self._pending[request.number] = _Call(request, then, deadline_ns)
+            self._retries.add(self._retry_ns, request.number)
         self.pool.send(RESOURCE, request)
 
     def on_reply(self, source: NodeId, reply: StoreReply) -> None:
@@ -159,24 +168,23 @@ class Application:
         self.handlers: dict[type, Handler] = {}
         durations = Sampler(work, world.seed.key(f"{node.name} work"))
         self._work_durations = None if work == Constant(0) else durations
-        self._work: TimerQueue[Callable[[], None]] = TimerQueue(self.host, "work", lambda then: then())
+        self._work: TimerQueue[_Work] = TimerQueue(self.host, "work", lambda work: work.finish())
 
     def start(self, term: int) -> None:
         """Called when the node starts to believe that it leads."""
 
     def stop(self) -> None:
-        """Called when the node learns that it no longer leads. Cancels the work that is not yet due.
+        """Called when the node learns that it no longer leads.
 
-        Work that came due during a pause has passed its leadership check, and is finished. Otherwise it would
-        matter whether the node happens to handle its timers or its messages first when it resumes.
+        Work in progress has passed its leadership check, so it is finished. Its write is not retried.
         """
-        self._work.fire_due()
-        if (last_due_ns := self._work.last_due_ns) is not None:
-            node = self.node
-            remaining_ns = last_due_ns - self.host.now()
-            node.trace.add_observation(WorkCancelled(node.now, node.name, node.now + remaining_ns))
         self.calls.cancel_all()
-        self._work.cancel_all()
+        self.calls.ended_terms |= {work.term for work in self._work.items}
+
+    @property
+    def late_terms(self) -> set[int]:
+        """The terms in which the node no longer leads, but still has work in progress."""
+        return {work.term for work in self._work.items} & self.calls.ended_terms
 
     def read_wall_ns(self) -> int:
         """Return the wall clock, without what it has gained or lost by drift in the warm-up.
@@ -191,11 +199,11 @@ class Application:
             return clock.wall() - clock.gain_ns()
         return clock.wall() - clock.warm_up_gain_ns
 
-    def work(self, then: Callable[[], None]) -> None:
-        """Call `then` after the duration of one piece of work, on the local clock."""
+    def work(self, term: int, then: Callable[[], None]) -> None:
+        """Call `then` after one piece of work on the local clock, even if `term` has ended by then."""
         duration_ns = 0 if self._work_durations is None else self._work_durations.draw()
         if duration_ns:
-            self._work.add(duration_ns, then)
+            self._work.add(duration_ns, _Work(term, then))
         else:
             then()
 
@@ -233,6 +241,7 @@ class Applications:
                 f"{self._world.protocol.name} leads without a term, so its writes cannot be fenced; "
                 "set workload.fenced=false, or pass a term to `host.lead`"
             )
+        application.calls.ended_terms.discard(term)  # a node can regain a lock with the same token
         application.start(term)
 
     def _on_followed(self, name: str, reason: str) -> None:
@@ -243,6 +252,18 @@ class Applications:
         self._running.pop(name, None)
 
     def _list_pending_writes(self) -> Iterator[WritePending]:
+        yield from self._list_late_work()
+        yield from self._list_writes_in_flight()
+
+    def _list_late_work(self) -> Iterator[WritePending]:
+        world = self._world
+        for name, application in self._running.items():
+            for term in sorted(application.late_terms):
+                pending = WritePending(world.now, RESOURCE, name, world.nodes[name].terms.rank(name, term))
+                if would_be_stale(world, pending):
+                    yield pending
+
+    def _list_writes_in_flight(self) -> Iterator[WritePending]:
         world = self._world
         for name in world.contenders:
             node = world.nodes[name]

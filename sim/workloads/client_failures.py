@@ -17,6 +17,8 @@ class _Period:
 
     failed_ns: int | None = None
     end_ns: int | None = None
+    last_sent_ns: int | None = None  # as in `ClientFailed`
+    idle_since_ns: int | None = None
 
 
 class ClientFailures:
@@ -32,7 +34,9 @@ class ClientFailures:
         self._timeout_ns = world.scenario.client_timeout_ns
         self._period = _Period()
         self._open: dict[int, tuple[int, _Period]] = {}  # when each request was sent, the oldest first
-        self._recovered_ns: int | None = None  # when the last `ClientFailed` was recorded
+        self._records: list[ClientFailed] = []
+        self._last_sent_ns = 0  # when the request that ended last was sent
+        self._last_ended_ns = 0
         self._listeners = world.trace.of_node(client)
         self._listeners["paused"].append(self.interrupt)
         self._listeners["crashed"].append(self._on_crash)
@@ -49,9 +53,12 @@ class ClientFailures:
             return
         sent_ns, period = self._open.pop(serial)
         if is_ok and now_ns - sent_ns <= self._timeout_ns:
+            self._note_idling(sent_ns)
             self._end_period(now_ns)
         else:
             self._fail(sent_ns, period)
+        self._last_sent_ns = sent_ns
+        self._last_ended_ns = now_ns
 
     def is_failing(self) -> bool:
         """Return whether a request has failed since the last timely success."""
@@ -62,9 +69,19 @@ class ClientFailures:
 
         A failure that still lasts does not count here; see `is_failing`.
         """
-        if self._recovered_ns is not None and self._recovered_ns > at_ns:
+        if self._records and self._records[-1].at_ns > at_ns:
             return True
         return any(self._world.now - sent_ns > self._timeout_ns for sent_ns, _ in self._open.values())
+
+    def was_mostly_served(self, since_ns: int) -> bool:
+        """Return whether the failures that have ended took less than half of the time since `since_ns`."""
+        # A period is recorded again if an earlier request turns out to have failed too.
+        start_by_end_ns = {record.until_ns: record.since_ns for record in self._records}
+        failing_ns = 0
+        for to_ns, from_ns in start_by_end_ns.items():
+            if to_ns > since_ns:
+                failing_ns += to_ns - max(from_ns, since_ns)
+        return 2 * failing_ns < self._world.now - since_ns
 
     def has_slow_request(self, sent_by_ns: int) -> bool:
         """Return whether a request that followed the last timely success has waited a tenth of the timeout.
@@ -83,6 +100,7 @@ class ClientFailures:
         for sent_ns, period in self._open.values():
             if self._world.now - sent_ns > self._timeout_ns:
                 self._fail(sent_ns, period)
+        self._note_idling(self._world.now)
         self._open.clear()
         self._end_period(self._world.now)
 
@@ -91,6 +109,12 @@ class ClientFailures:
         # The next incarnation has listeners of its own. The old lists stay whole, since one is being read.
         for kind, own in (("paused", self.interrupt), ("crashed", self._on_crash)):
             self._listeners[kind] = [listener for listener in self._listeners[kind] if listener != own]
+
+    def _note_idling(self, until_ns: int) -> None:
+        """Note in the current period if the client has had no request for longer than its timeout."""
+        if not self._open and until_ns - self._last_ended_ns > self._timeout_ns:
+            self._period.last_sent_ns = self._last_sent_ns
+            self._period.idle_since_ns = self._last_ended_ns
 
     def _fail(self, sent_ns: int, period: _Period) -> None:
         if period.failed_ns is None or sent_ns < period.failed_ns:
@@ -105,6 +129,13 @@ class ClientFailures:
     def _record(self, period: _Period) -> None:
         """Record a period once it has both ended and a failure. Either may be known first."""
         if period.failed_ns is not None and period.end_ns is not None:
-            record = ClientFailed(self._world.now, self._client, period.failed_ns, period.end_ns)
+            record = ClientFailed(
+                self._world.now,
+                self._client,
+                since_ns=period.failed_ns,
+                until_ns=period.end_ns,
+                last_sent_ns=period.last_sent_ns,
+                idle_since_ns=period.idle_since_ns,
+            )
             self._world.trace.add_observation(record)
-            self._recovered_ns = self._world.now
+            self._records.append(record)

@@ -62,15 +62,12 @@ class Writer(Application):
         """Schedule the first write immediately."""
         self._next.start()
 
-    def stop(self) -> None:
-        """Let a write in progress finish, because it has already passed the leadership check."""
-
     def _check(self) -> None:
         """Check leadership, then write when the work is done."""
         term = self.node.leads()
         if term is not None:
             self._next.schedule_next()
-            self.work(lambda: self._write(term))
+            self.work(term, lambda: self._write(term))
 
     def _write(self, term: int) -> None:
         self.calls.write_once(term, ())
