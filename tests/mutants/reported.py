@@ -4,8 +4,8 @@ from __future__ import annotations
 
 from leadersim.examples import raft
 from leadersim.variants import ZooKeeperRecipe
-from protocols.raft.timers import CheckQuorum
 from protocols.raft.server import Raft
+from protocols.raft.timers import CheckQuorum
 from protocols.zookeeper.client import CuratorClient
 from protocols.zookeeper.recipes import ROOT, Script, unless
 from tests.mutants.patching import SourceMutant

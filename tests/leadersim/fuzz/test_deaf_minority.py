@@ -1,4 +1,4 @@
-"""Progress while a minority can send but not hear: checked where it is promised, and never passed unchecked."""
+"""Progress while a minority can send but not hear: checked where promised, and never passed unchecked."""
 
 from __future__ import annotations
 
