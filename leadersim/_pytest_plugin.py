@@ -211,9 +211,11 @@ class _Collector:
 
         The text is searched and need not be valid, so that a scenario with a syntax error is reported too.
         """
+        from sim.untrusted.files import text_of
+
         try:
-            with path.open(encoding="utf-8-sig", errors="replace") as file:
-                text = _to_plain_style(file.read(SNIFFED))
+            with path.open("rb") as file:
+                text = _to_plain_style(text_of(file.read(SNIFFED)))
         except OSError:
             return False
         keys = set(_KEY.findall(text))

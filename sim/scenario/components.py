@@ -8,6 +8,7 @@ from typing import Annotated, Any, Literal, TypeVar
 
 from protocols import registry as protocols
 from protocols.api import (
+    SECOND,
     Group,
     Invalid,
     ProtocolSpec,
@@ -19,7 +20,7 @@ from protocols.api import (
 from sim.scenario.common_settings import apply_timeout, derives_timers
 from sim.syntax import quantities
 from sim.syntax.base import Context, Names, keep_same_release, list_required_fields, nearest, read_fields
-from sim.syntax.csv_tables import read_data_file
+from sim.syntax.csv_cells import read_data_file
 from sim.syntax.distributions import check_guessed_range
 from sim.syntax.mistakes import (
     BadKey,
@@ -38,6 +39,8 @@ from sim.workloads import registry as workloads
 from sim.workloads.registry import WorkloadSpec
 
 NODES_MAX = 1000
+RATE_MAX = 100_000
+"""The most requests in a second. One simulated second of them takes about ten seconds."""
 COUNT_MAX = 10**6
 INTERVALS_MAX = 10**9
 """The largest ratio of a run's duration to an interval parameter. Beyond it, a run would take days."""
@@ -460,6 +463,8 @@ def _read_parameter(field: Field[object], value: object) -> object:
         raise ValueError(f"found {describe(value)}, less than the minimum of {shown}")
     if unit == "count" and parsed > COUNT_MAX:
         raise ValueError(f"found {parsed}, more than the limit of {COUNT_MAX}")
+    if unit == "rate" and parsed < SECOND // RATE_MAX:
+        raise ValueError(f"found {describe(value)}, more than the limit of {RATE_MAX}/s; use a lower rate")
     return parsed
 
 

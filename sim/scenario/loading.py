@@ -9,6 +9,7 @@ from contextlib import suppress
 from dataclasses import Field, fields
 from functools import cache
 from pathlib import Path as FilePath
+from types import ModuleType
 from typing import Any, TypeVar
 
 from pydantic import TypeAdapter
@@ -181,7 +182,12 @@ def _find_misplaced_keys(document: Document, known: Collection[str]) -> Iterator
     # `nodes` is a top-level block too, but a number there is meant as the size of the cluster.
     blocks = set(known) - {"nodes"}
     values = document.values
+    if values.keys() <= set(known) and type(values.get("nodes")) is not int:
+        return  # a valid scenario need not wait for the search of the installed packages
     with_anchors = {path[0] for path, anchor in document.anchors.items() if path and anchor}
+    protocol = _find_installed(values.get("protocol"), protocols)
+    not_modelled = dict(protocol.not_modelled) if protocol else {}
+    nested_keys = _list_nested_keys(protocol, _find_installed(values.get("workload"), workloads))
     for key, value in values.items():
         is_node_count = key == "nodes" and type(value) is int
         if (key in known and not is_node_count) or blocks.intersection(find_synonyms(key)):
@@ -194,34 +200,34 @@ def _find_misplaced_keys(document: Document, known: Collection[str]) -> Iterator
                 "a scenario has one `protocol`; remove this key, and pass several as in "
                 "`leadersim compare FILE --protocol raft,lease`"
             ).at(key)
-        elif reason := _explain_unmodelled(key, values):
+        elif reason := not_modelled.get(key):
             yield BadKey(f"unknown key '{key}'; {reason}").at(key)
-        elif nested := _find_nested_key(key, values):
+        elif nested := _find_nested_key(key, nested_keys):
             text = f"this key does not belong at the top level; did you mean '{nested}'?"
             yield WrongKey(text, *nested.split(".")).at(key)
         elif key in with_anchors and not find_meant(key, known):
             yield BadKey(f"unknown key '{key}'; put each anchor where its value is first used").at(key)
 
 
-def _explain_unmodelled(key: str, values: Mapping[str, object]) -> str:
-    """Return why the scenario's protocol lacks a setting that users may expect, or "" for any other key."""
-    written = values.get("protocol")
-    name = written.get("name") if isinstance(written, Mapping) else None
-    if name not in protocols.names():
-        return ""
-    return dict(protocols.get(name).not_modelled).get(key, "")
+def _find_installed(block: object, registry: ModuleType) -> Any:
+    """Return the spec that a block names, or None unless it is installed. No user's module is imported."""
+    name = block.get("name") if isinstance(block, Mapping) else None
+    return registry.get(name) if name in registry.names() else None
 
 
-def _find_nested_key(key: str, values: Mapping[str, object]) -> str:
-    """Return the path that a misplaced top-level key probably means, such as `network.loss`; "" if none."""
+def _list_nested_keys(protocol: Any, workload: Any) -> dict[str, Collection[str]]:
+    """Return the keys of the blocks in which a misplaced top-level key may belong."""
     blocks: dict[str, Collection[str]] = {}
-    for block, registry in (("protocol", protocols), ("workload", workloads)):
-        written = values.get(block)
-        name = written.get("name") if isinstance(written, Mapping) else None
-        if name in registry.names():
-            blocks[block] = list_keys(registry.get(name))
+    for block, spec in (("protocol", protocol), ("workload", workload)):
+        if spec is not None:
+            blocks[block] = list_keys(spec)
     for block, model in (("network", Network), ("clocks", Clocks), ("disk", Disk)):
         blocks[block] = keys_of(model)
+    return blocks
+
+
+def _find_nested_key(key: str, blocks: Mapping[str, Collection[str]]) -> str:
+    """Return the path that a misplaced top-level key probably means, such as `network.loss`; "" if none."""
     names = (key, *find_synonyms(key), find_meant(key, FULL_PATHS))
     paths = (f"{block}.{name}" for name in names for block in blocks if name in blocks[block])
     return next(paths, "")
@@ -544,7 +550,7 @@ def _drop_configs(files: list[FilePath]) -> list[FilePath]:
     """
     configs = set()
     for file in files:
-        match _peek(file, b"config"):
+        match _peek(file, "config"):
             case {"protocol": {"config": str(name)}}:
                 configs.add(os.path.normpath(file.parent / name))
     return [file for file in files if os.path.normpath(file) not in configs or _is_test(file)]
@@ -554,11 +560,12 @@ def _is_test(file: FilePath) -> bool:
     return "protocol" in _peek(file) or detect_file_kind(file) in (FileKind.SCENARIO, FileKind.STEPS)
 
 
-def _peek(file: FilePath, word: bytes = b"") -> Mapping[str, object]:
+def _peek(file: FilePath, word: str = "") -> Mapping[str, object]:
     """Return the values of a file, or none if it is invalid. It is parsed only if it contains the word."""
     with suppress(OSError, ScenarioError):
-        if word in (data := read_file(file, documents.SIZE_MAX)):
-            return documents.parse(documents.decode(data, file.name), file.name).values
+        text = documents.decode(read_file(file, documents.SIZE_MAX), file.name)
+        if word in text:
+            return documents.parse(text, file.name).values
     return {}
 
 

@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import unicodedata
 from collections.abc import Mapping
 from typing import Annotated
 
@@ -57,7 +58,7 @@ def _check_node(node: str, name: object, names: Names | None) -> None:
 def _check_name(name: object, node: str, given: Mapping[str, str], names: Names | None) -> None:
     if name in _RESERVED:
         raise ValueError(f"found '{name}', which already has a meaning in scenarios; choose another name")
-    if not isinstance(name, str) or not NAME.fullmatch(name):
+    if not isinstance(name, str) or not _is_name(name):
         raise ValueError(
             f"found {describe(name)}, expected a name such as billing-a: a letter, followed by letters and "
             "digits with single hyphens, dots or underscores between them"
@@ -69,6 +70,15 @@ def _check_name(name: object, node: str, given: Mapping[str, str], names: Names 
     for other, taken in given.items():
         if taken == name:
             raise ValueError(f"found '{name}', which is already the name of {other}")
+
+
+def _is_name(text: str) -> bool:
+    """Return whether a text has the form of a name. It may contain marks, such as the vowels of Hindi."""
+    for character in text:
+        is_mark = unicodedata.category(character).startswith("M")
+        if not (character.isalnum() or is_mark or character in "._-"):
+            return False
+    return bool(NAME.fullmatch(text)) and text[0].isalpha()
 
 
 def _build_names_schema() -> dict[str, object]:

@@ -1,25 +1,41 @@
 """Readers for the CSV files that a scenario can name: measured values, and round-trip times between regions.
 
-Errors are ValueErrors that name the file and the line. They quote no content until the file is known to be
-a table, because a scenario can name any file and its errors may appear in a public CI log.
+Both take their values from the column that is named, or else the only one whose header has a unit, or else
+the only one. Errors are ValueErrors. They quote no header until the file is known to be a table of numbers,
+because a scenario can name any file and its errors may appear in a public CI log.
 """
 
 from __future__ import annotations
 
-import csv
 import re
 from collections.abc import Callable, Mapping
-from decimal import Decimal, InvalidOperation
 from pathlib import Path
 from typing import NamedTuple
 
-from sim.syntax.quantities import DURATION_MAX_NS, DURATIONS
-from sim.untrusted.files import read_file
+from sim.syntax.csv_cells import (
+    Cell,
+    Row,
+    Table,
+    check_decimal_marks,
+    check_widths,
+    is_number,
+    read_number,
+    read_table,
+)
+from sim.syntax.quantities import DURATIONS
 
-FILE_MAX = 1 << 24
-LINES_MAX = 1_000_000
-_MISSING = ("", "-", "na", "n/a", "nan", "null", "none", "*", "inf")
-Rows = list[tuple[int, list[str]]]  # line number from 1, cells
+_UNIT_NAMES = {
+    "ns": ("nsec", "nsecs", "nanos", "nanosecond", "nanoseconds"),
+    "us": ("usec", "usecs", "micros", "microsecond", "microseconds"),
+    "ms": ("msec", "msecs", "millis", "millisecond", "milliseconds"),
+    "s": ("sec", "secs", "second", "seconds"),
+    "min": ("mins", "minute", "minutes"),
+    "h": ("hour", "hours"),
+    "d": ("day", "days"),
+    "%": ("percent",),
+}
+_SUMMARY = re.compile(r"((grand |sub)?totals?|sum|average|mean):?", re.IGNORECASE)
+_CHOICES_MAX = 12
 
 
 # Measured values --------------------------------------------------------------------------------
@@ -28,52 +44,56 @@ Rows = list[tuple[int, list[str]]]  # line number from 1, cells
 def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: str | None) -> tuple[int, ...]:
     """Return one column of measured values, sorted, in the smallest of `units`.
 
-    The column is the one called `name`. Without `name` it is the first numeric column if `unit` is given, and
-    otherwise the only one whose header ends in a unit (`latency_ms`). A file without a header needs `unit`.
+    `unit` is needed if the column's header does not end in a unit, as `latency_ms` and `Pause (ms)` do.
     """
-    table = read_rows(path)
-    _, first_row = table[0]
-    header = []
-    if not _is_number(first_row[0]):
-        header = [cell.lower() for cell in first_row]
-        table = table[1:]
-    sizes = {symbol.lower(): size for symbol, size in units.items()}
-    index = _find_column(path, table, header, sizes, name, unit)
-    if header and not unit:
-        unit = header[index].rpartition("_")[2]
-    size = sizes.get((unit or "").lower())
-    if size is None:
-        known = ", ".join(symbol for symbol in units if symbol.isascii())
-        raise ValueError(f"{path}: the values have no unit; set `unit:` to one of {known}")
-    values = []
-    for line, row in table:
-        if index < len(row) and row[index].lower() not in _MISSING:
-            values.append(_read_cell(path, line, row[index], size))
+    table = read_table(path)
+    header, body = _split_header(table, is_named=name is not None)
+    check_widths(path, body, len(header))
+    columns = dict(enumerate(header))
+    index = _choose_column(table, columns, units, name, "set `column:` to one of")
+    size = _choose_size(path, header[index], _find_units(columns, units).get(index), unit, units)
+    if body and any(map(_SUMMARY.fullmatch, body[-1].texts)):
+        raise ValueError(f"{path}, line {body[-1].line}: found a total or an average; remove this row")
+    cells = [row.cell(index) for row in body]
+    check_decimal_marks(table, cells)
+    values = [read_number(path, cell, size) for cell in cells if not cell.is_missing]
     if not values:
         raise ValueError(f"{path} has no values")
     return tuple(sorted(values))
 
 
-def _find_column(
-    path: Path, body: Rows, header: list[str], units: Mapping[str, int], name: str | None, unit: str | None
-) -> int:
-    """Return the index of the column with the values."""
-    if name is not None:
-        if name.lower() not in header:
-            raise ValueError(f"{path} has no column '{name}' in its first line")
-        return header.index(name.lower())
-    if unit is not None:
-        first_row = body[0][1] if body else []
-        for index, cell in enumerate(first_row):
-            if _is_number(cell):
-                return index
-        raise ValueError(f"{path} has no numeric column")
-    with_unit = [i for i, cell in enumerate(header) if "_" in cell and cell.rpartition("_")[2] in units]
-    if len(with_unit) != 1:
+def _split_header(table: Table, is_named: bool) -> tuple[list[str], list[Row]]:
+    """Return the header and the other rows. A single column needs no header, and then gets an empty one."""
+    first, *body = table.rows
+    place = f"{table.path}, line {first.line}"
+    if is_named or any(text and not is_number(text) for text in first.texts):
+        return first.texts, body
+    if len(first.texts) > 1:
         raise ValueError(
-            f"{path}: expected one column such as latency_ms, found {len(with_unit)}; set `column:`"
+            f"{place}: found several numbers and no header; add a header such as run,latency_ms, or write "
+            "0.5 if 0,5 is one number"
         )
-    return with_unit[0]
+    if first.texts == ["0"]:
+        raise ValueError(
+            f"{place}: found 0, which may be a value, or what pandas calls an unnamed column; begin the file "
+            "with a header such as latency_ms"
+        )
+    return [""], table.rows
+
+
+def _choose_size(
+    path: Path, heading: str, in_header: str | None, stated: str | None, units: Mapping[str, int]
+) -> int:
+    """Return the size of the unit that the scenario states, or else of that in the header."""
+    unit = in_header if stated is None else _find_symbol(stated.lower(), units)
+    if unit is None:
+        known = ", ".join(symbol for symbol in units if symbol.isascii())
+        problem = "the values have no unit" if stated is None else "the unit is unknown"
+        raise ValueError(f"{path}: {problem}; set `unit:` to one of {known}")
+    may_be_minimum = _split_words(heading)[-1:] == ["min"]
+    if in_header and units[in_header] != units[unit] and not may_be_minimum:
+        raise ValueError(f"{path}: the header says {in_header}, but `unit:` says {unit}; correct one of them")
+    return units[unit]
 
 
 # Round-trip times -------------------------------------------------------------------------------
@@ -87,133 +107,188 @@ class RoundTrips(NamedTuple):
     """Returns the round-trip time between two regions in nanoseconds, or None if there is no value."""
 
 
+class _Matrix(NamedTuple):
+    """The cells of either layout by their two regions, and the nanoseconds in a unit of their values."""
+
+    regions: tuple[str, ...]
+    cells: dict[tuple[str, str], Cell]
+    size: int
+
+
 _SOURCES = ("from", "source", "src", "from_region", "a", "region_from")
 _TARGETS = ("to", "target", "destination", "dst", "to_region", "b", "region_to")
-_Cell = Callable[[tuple[str, str]], tuple[int, str]]  # two regions -> line and text, "" where there is none
+_ONE_WAY = re.compile("latenc|delay|owd|one ?way")
+_ROUND_TRIP = re.compile("rtt|round ?trip")
+_WITH_UNIT = "end the header in ns, us, ms or s, as in rtt_ms"
 
 
 def read_round_trips(path: Path) -> RoundTrips:
     """Read round-trip times from `from,to,rtt_ms` rows, or from a square matrix with row and column names.
 
-    Values are in milliseconds, unless the third header (or the corner of the matrix) ends in another unit. If
-    that header contains `latency`, `one_way`, `owd` or `delay` but not `rtt`, the values are one-way times
-    and are doubled.
+    A square matrix is in milliseconds, unless its corner ends in another unit.
     """
-    table = read_rows(path)
-    header = [cell.lower() for cell in table[0][1]]
-    long_form = len(header) >= 3 and header[0] in _SOURCES and header[1] in _TARGETS
-    names, cell = _read_pairs(path, table[1:]) if long_form else _read_square(path, table)
-    if long_form:
-        heading = header[2]
-    elif len(header) > len(names):
-        heading = header[0]
-    else:
-        heading = ""
-    unit = re.split(r"[^a-z]+", heading.strip(" )]"))[-1]
-    one_way = re.search("latency|one.?way|owd|delay", heading) and "rtt" not in heading
-    scale = DURATIONS.get(unit, DURATIONS["ms"]) * (2 if one_way else 1)
+    table = read_table(path)
+    matrix = _read_pairs(table) or _read_square(table)
+    check_decimal_marks(table, matrix.cells.values())
 
     def between(source: str, target: str) -> int | None:
         # Fall back to the opposite direction if this one is missing.
-        for line, text in (cell((source, target)), cell((target, source))):
-            if text.lower() not in _MISSING:
-                time_ns = _read_cell(path, line, text, scale)
-                if time_ns >= 0:
-                    return time_ns
-                raise ValueError(f"{path}, line {line}: found {text}, expected a time that is not negative")
+        for pair in ((source, target), (target, source)):
+            cell = matrix.cells.get(pair)
+            if cell is None or cell.is_missing:
+                continue
+            time_ns = read_number(path, cell, matrix.size)
+            if time_ns < 0:
+                raise ValueError(
+                    f"{path}, line {cell.line}: found {cell.text}, expected a time that is not negative"
+                )
+            return time_ns
         return None
 
-    return RoundTrips(names, between)
+    return RoundTrips(matrix.regions, between)
 
 
-def _read_pairs(path: Path, body: Rows) -> tuple[tuple[str, ...], _Cell]:
-    cells: dict[tuple[str, str], tuple[int, str]] = {}
-    for line, row in body:
-        if len(row) < 3:
-            raise ValueError(f"{path}, line {line}: found {len(row)} cells, expected from, to and a time")
-        if (row[0], row[1]) in cells:
-            raise ValueError(f"{path}, line {line}: found {row[0]} to {row[1]} a second time")
-        cells[row[0], row[1]] = (line, row[2])
-    names = dict.fromkeys(name for pair in cells for name in pair)
-    return tuple(names), lambda pair: cells.get(pair, (0, ""))
+def _read_pairs(table: Table) -> _Matrix | None:
+    """Return the matrix of a table with a row for each pair of regions, or None if it has another layout."""
+    path = table.path
+    header, *body = table.rows
+    names = ["_".join(_split_words(text)) for text in header.texts]
+    source = next((index for index, name in enumerate(names) if name in _SOURCES), None)
+    target = next((index for index, name in enumerate(names) if name in _TARGETS), None)
+    if source is None or target is None or len(names) < 3:
+        return None
+    if body and is_number(body[0].cell(target).text) and body[0].texts[0] in header.texts:
+        return None  # a square whose regions are called a and b
+    check_widths(path, body, len(names))
+    columns = {index: text for index, text in enumerate(header.texts) if index not in (source, target)}
+    index = _choose_column(table, columns, DURATIONS, None, "keep only one of")
+    size = _find_round_trip_size(path, columns[index])
+    if size is None:
+        raise ValueError(f"{path}: the times have no known unit; {_WITH_UNIT}")
+    cells: dict[tuple[str, str], Cell] = {}
+    for row in body:
+        if len(row.texts) <= max(source, target, index):
+            raise ValueError(
+                f"{path}, line {row.line}: found {len(row.texts)} cells, expected from, to and a time"
+            )
+        pair = row.texts[source], row.texts[target]
+        if not all(pair):
+            raise ValueError(f"{path}, line {row.line}: found an empty cell, expected the name of a region")
+        if pair in cells:
+            raise ValueError(f"{path}, line {row.line}: found {pair[0]} to {pair[1]} a second time")
+        cells[pair] = row.cell(index)
+    regions = dict.fromkeys(region for pair in cells for region in pair)
+    return _Matrix(tuple(regions), cells, size)
 
 
-def _read_square(path: Path, table: Rows) -> tuple[tuple[str, ...], _Cell]:
-    top = table[0][1]
-    by_name = {row[0]: (line, row[1:]) for line, row in table[1:]}
-    names = tuple(by_name)
+def _read_square(table: Table) -> _Matrix:
+    path = table.path
+    header, *body = table.rows
+    regions = tuple(row.texts[0] for row in body)
     # The top row repeats the names of the rows, with or without a cell for the corner.
-    if not names or tuple(top[-len(names) :]) != names or len(top) > len(names) + 1:
-        raise ValueError(f"{path}: expected from,to,rtt_ms, or a square with the same names on top and left")
-    position = {name: index for index, name in enumerate(names)}
-
-    def cell(pair: tuple[str, str]) -> tuple[int, str]:
-        line, row = by_name[pair[0]]
-        return line, row[position[pair[1]]] if position[pair[1]] < len(row) else ""
-
-    return names, cell
-
-
-# Files, rows and cells --------------------------------------------------------------------------
-
-
-def read_data_file(path: Path) -> str:
-    """Return the text of a data file, unless it is too large."""
-    try:
-        data = read_file(path, FILE_MAX)
-    except OSError as error:
-        raise ValueError(f"cannot read {path}: {error.strerror}") from None
-    if len(data) > FILE_MAX:
-        raise ValueError(f"{path} is larger than the limit of {FILE_MAX} bytes")
-    if data.count(b"\n") > LINES_MAX:
-        raise ValueError(f"{path} has more lines than the limit of {LINES_MAX}")
-    try:
-        return data.decode("utf-8-sig")
-    except UnicodeDecodeError:
-        raise ValueError(f"{path} is not UTF-8 text") from None
+    has_corner = len(header.texts) > len(regions)
+    corner, *top = header.texts if has_corner else ["", *header.texts]
+    if not regions or sorted(top) != sorted(set(regions)) or len(top) != len(regions):
+        raise ValueError(
+            f"{path}: expected from,to,rtt_ms in the first line, or a square with the same names on top and "
+            "left, without a title or row numbers"
+        )
+    check_widths(path, body, len(top) + 1)
+    position = {region: index for index, region in enumerate(top, 1)}
+    cells = {}
+    for region, row in zip(regions, body, strict=True):
+        # A row may end at the diagonal. In a shorter one, it is unclear which cells were left out.
+        if len(row.texts) <= position[region]:
+            raise ValueError(f"{path}, line {row.line}: found too few cells, expected one for each region")
+        for target, text in zip(top, row.texts[1:], strict=False):
+            cells[region, target] = Cell(row.line, text)
+    size = _find_round_trip_size(path, corner)
+    if size is None and _suggests_unit(corner):
+        raise ValueError(f"{path}: the corner of the matrix has no known unit; {_WITH_UNIT}")
+    return _Matrix(regions, cells, size or DURATIONS["ms"])
 
 
-def read_rows(path: Path) -> Rows:
-    """Return the rows of a file whose cells are separated by commas, semicolons, tabs or spaces.
-
-    Empty lines and lines that start with `#` are skipped.
-    """
-    text = read_data_file(path)
-    lines = [
-        (number, line)
-        for number, line in enumerate(text.splitlines(), 1)
-        if line.strip() and line.lstrip()[0] != "#"
-    ]
-    if not lines:
-        raise ValueError(f"{path} is empty")
-    _, first_line = lines[0]
-    for separator in ",;\t":
-        if separator in first_line:
-            return [(number, _split_cells(path, number, line, separator)) for number, line in lines]
-    return [(number, line.split()) for number, line in lines]
+def _find_round_trip_size(path: Path, heading: str) -> int | None:
+    """Return the size of the unit in a heading, if it has one. Refuse a heading that can be misread."""
+    words = _split_words(heading)
+    phrase = " ".join(words)
+    unit = _find_unit(heading, DURATIONS)
+    if words[-1:] == ["min"]:
+        raise ValueError(f"{path}: min in the header may mean minutes or the minimum; {_WITH_UNIT}")
+    if _ONE_WAY.search(phrase) and not _ROUND_TRIP.search(phrase):
+        raise ValueError(
+            f"{path}: the header suggests one-way times, but a matrix holds round-trip times; write "
+            f"rtt_{unit or 'ms'} in the header, and double the values if they are one-way times"
+        )
+    return DURATIONS[unit] if unit else None
 
 
-def _split_cells(path: Path, number: int, line: str, separator: str) -> list[str]:
-    try:
-        (cells,) = csv.reader([line], delimiter=separator, strict=True)
-    except csv.Error as error:
-        raise ValueError(f"{path}, line {number}: not CSV: {error}") from None
-    return [cell.strip() for cell in cells]
+def _suggests_unit(corner: str) -> bool:
+    """Return whether a corner is like `rtt_ticks`, `Ping (jiffies)` or `seconds_avg`, and not like `from`."""
+    words = _split_words(corner)
+    has_brackets = "(" in corner or "[" in corner
+    return has_brackets or "rtt" in words[:-1] or any(_find_symbol(word, DURATIONS) for word in words[:-1])
 
 
-def _is_number(text: str) -> bool:
-    try:
-        return Decimal(text).is_finite()
-    except InvalidOperation:
-        return False
+# Headers ----------------------------------------------------------------------------------------
 
 
-def _read_cell(path: Path, line: int, text: str, scale: int) -> int:
-    """Return a cell in the smallest unit. It is rounded, since measurements are not exact."""
-    try:
-        value = Decimal(text)
-    except InvalidOperation:
-        raise ValueError(f"{path}, line {line}: found text, expected a number") from None
-    if not value.is_finite() or abs(value) * scale > DURATION_MAX_NS:
-        raise ValueError(f"{path}, line {line}: found {text[:40]}, more than the limit of 10 years")
-    return int((value * scale).to_integral_value())
+def _choose_column(
+    table: Table, columns: Mapping[int, str], units: Mapping[str, int], name: str | None, advice: str
+) -> int:
+    """Return the index of the column with the values. `advice` precedes the choices in an error."""
+    if name is not None:
+        found = [index for index, heading in columns.items() if heading.lower() == name.strip().lower()]
+        problem = f"found {len(found) or 'no'} columns called '{name}'"
+    else:
+        with_unit = list(_find_units(columns, units))
+        found = with_unit or list(columns)
+        problem = f"found {len(with_unit) or 'no'} columns whose header ends in a unit"
+    if len(found) == 1:
+        return found[0]
+    numeric: set[int] = set()
+    for row in table.rows[1:]:
+        numeric.update(index for index, text in enumerate(row.texts) if is_number(text))
+    choices = [repr(heading[:40]) for index, heading in columns.items() if heading and index in numeric]
+    if not choices or not any(map(is_number, table.rows[1].texts)):
+        raise ValueError(
+            f"{table.path}: expected one line of headers with numbers directly below it; remove any title"
+        )
+    if len(choices) > _CHOICES_MAX:
+        choices[_CHOICES_MAX:] = ["..."]
+    raise ValueError(f"{table.path}: {problem}; {advice} {', '.join(choices)}")
+
+
+def _find_units(columns: Mapping[int, str], units: Mapping[str, int]) -> dict[int, str]:
+    """Return the unit of each column that has one. Beside `rtt_max`, `rtt_min` is not in minutes."""
+    endings = {index: _split_words(heading)[-1:] for index, heading in columns.items()}
+    has_maximum = ["max"] in endings.values()
+    found = {}
+    for index, heading in columns.items():
+        is_minimum = has_maximum and endings[index] == ["min"]
+        if not is_minimum and (unit := _find_unit(heading, units)):
+            found[index] = unit
+    return found
+
+
+def _find_unit(heading: str, units: Mapping[str, int]) -> str | None:
+    """Return the unit in which a heading ends, as in `rtt_seconds`, `RTT (µs)` or `pauseMs`."""
+    words = _split_words(heading)
+    is_name = len(heading) < 2 or heading.lower() == "min"  # such as a column called d
+    is_rate = words[-2:-1] == ["per"] or heading.rstrip(")]").endswith(("/s", "/sec", "/min", "/h"))
+    if not words or is_name or is_rate:
+        return None
+    return _find_symbol(words[-1], units)
+
+
+def _find_symbol(word: str, units: Mapping[str, int]) -> str | None:
+    """Return the one of `units` for which a word in lower case stands."""
+    for symbol in units:
+        if word == symbol.lower() or word in _UNIT_NAMES.get(symbol, ()):
+            return symbol
+    return None
+
+
+def _split_words(heading: str) -> list[str]:
+    spaced = re.sub("(?<=[a-z]{2})(?=[A-Z][a-z])", " ", heading)
+    return re.findall(r"[^\W_]+|%", spaced.lower())

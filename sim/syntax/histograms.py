@@ -16,7 +16,7 @@ from sim.errors import needs_extra
 from sim.rng.distributions import Histogram
 from sim.syntax import quantities
 from sim.syntax.base import Context, nearest, reject_key
-from sim.syntax.csv_tables import read_data_file
+from sim.syntax.csv_cells import read_data_file
 from sim.syntax.mistakes import collect_errors
 from sim.syntax.quantities import DURATION_MAX_NS, build_mapping_schema, describe, write_duration
 

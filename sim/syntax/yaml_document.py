@@ -20,6 +20,7 @@ from typing import NamedTuple
 import yaml
 
 from sim.errors import Problem, ScenarioError
+from sim.untrusted.files import text_of
 
 SIZE_MAX = 1 << 20
 DEPTH_MAX = 20
@@ -153,14 +154,17 @@ def _describe_character(match: re.Match[str]) -> str:
 
 
 def decode(data: bytes, name: str) -> str:
-    """Decode the content of a file; raise ScenarioError if it is too large or not UTF-8."""
+    """Decode the content of a file; raise ScenarioError if it is too large or not Unicode."""
     if len(data) > SIZE_MAX:
         raise _make_error(name, "", f"found {len(data)} bytes, more than the limit of {SIZE_MAX} (1 MiB)")
     try:
-        return data.decode("utf-8")
+        return text_of(data, errors="strict")
     except UnicodeDecodeError as error:
-        message = f"found the byte 0x{data[error.start]:02x}, which is not UTF-8; expected text in UTF-8"
-        raise _make_error(name, data[: error.start].decode("utf-8"), message) from None
+        byte = error.object[error.start]
+        message = (
+            f"found the byte 0x{byte:02x}, which is not {error.encoding.upper()}; save the file as UTF-8"
+        )
+        raise _make_error(name, error.object[: error.start].decode(error.encoding), message) from None
 
 
 def _make_error(name: str, before: str, message: str, path: str = "") -> ScenarioError:
@@ -319,6 +323,11 @@ def _count_levels(event: yaml.Event) -> int:
     return isinstance(event, yaml.CollectionStartEvent) - isinstance(event, yaml.CollectionEndEvent)
 
 
+def _is_empty(event: yaml.Event) -> bool:
+    """Return whether an event stands for a value that was left out."""
+    return isinstance(event, yaml.ScalarEvent) and event.implicit[0] and not event.value
+
+
 class _Builder:
     """Builds the values of one document from parser events, and records its positions and problems."""
 
@@ -329,15 +338,15 @@ class _Builder:
     def build(self, path: Path) -> object:
         """Return the document's value, or None if it is empty. Positions are recorded under `path`."""
         values: object = None
-        documents = 0
+        starts: list[yaml.Event] = []
         for event in self._events:
             if isinstance(event, yaml.DocumentStartEvent):
-                documents += 1
-                if documents == 2:
-                    self._refuse(event, path, "found a second document, expected one scenario per file")
-                    break
-            elif isinstance(event, yaml.NodeEvent):
+                starts.append(event)
+            elif isinstance(event, yaml.NodeEvent) and len(starts) == 1:
                 values = self._build_node(event, path, event)
+            elif isinstance(event, yaml.NodeEvent) and not _is_empty(event):  # a file may end with ---
+                self._refuse(starts[-1], path, "found a second document, expected one scenario per file")
+                break
         return values
 
     def _build_node(self, event: yaml.Event, path: Path, key: yaml.Event) -> object:

@@ -13,7 +13,6 @@ The files are assumed not to change between a check and their use.
 
 from __future__ import annotations
 
-import codecs
 import errno
 import os
 import platform
@@ -25,7 +24,9 @@ from collections.abc import Callable, Iterator, Mapping
 from contextlib import ExitStack, contextmanager, suppress
 from fnmatch import fnmatchcase
 from pathlib import Path
-from typing import BinaryIO
+from typing import BinaryIO, Literal
+
+import webencodings
 
 from sim.errors import UserError
 from sim.interface import Argument, one_call, trusts_links
@@ -179,10 +180,16 @@ def read_argument(name: str, limit: int) -> bytes:
         return pipe.read(limit + 1)
 
 
-def text_of(data: bytes) -> str:
-    """Decode another program's file with normalised line ends, and replace what cannot be decoded."""
-    # PowerShell redirects to UTF-16. Other encodings do not affect the ASCII text that is looked for.
-    text = data.decode("utf-16" if data.startswith(codecs.BOM_UTF16_LE) else "utf-8-sig", "replace")
+def text_of(data: bytes, errors: Literal["replace", "strict"] = "replace") -> str:
+    """Return the text of a user's file, with normalised line ends.
+
+    It is UTF-8, unless a byte-order mark says that it is UTF-16, as PowerShell and Excel write it. Replacing
+    what cannot be decoded suits another program's file, of which only ASCII text is used.
+
+    Raises:
+        UnicodeDecodeError: `errors` is "strict", and the file has another encoding.
+    """
+    text, _ = webencodings.decode(data, webencodings.UTF8, errors)
     return re.sub("\r\n?", "\n", text)
 
 
@@ -375,6 +382,6 @@ def lock(path: Path) -> ExitStack:
 
 def _read_owner(path: Path) -> str:
     try:
-        return read_file(path, 200).decode("utf-8", "replace").strip()
+        return text_of(read_file(path, 200)).strip()
     except OSError:
         return "another process"

@@ -275,13 +275,15 @@ Line = list[tuple[str, str]]
 
 def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Iterator[Line]:
     """Yield the lines of the lanes, their time axis and their legend, within `width` columns."""
+    from rich.cells import cell_len, set_cell_size  # a letter of Chinese takes two columns
+
     records = facts.run.records
     names = nodes_of(records)
     faults = []
     if with_faults:
         names.append("faults")
         faults = [_fit_to_interruptions(span, facts) for span in facts.faults]
-    margin = max(map(len, names)) + 2
+    margin = max(map(cell_len, names)) + 2
     columns = min(COLUMNS_MAX, max(COLUMNS_MIN, width - margin - 1))
     scale = Scale(find_shown_end_ns(facts), columns, facts.start.time_of_day_ns)
     by_node = lanes(records, scale)
@@ -293,7 +295,7 @@ def picture(facts: Facts, width: int, unicode: bool, with_faults: bool) -> Itera
         label = ""
     yield [(" " * margin + _mark_end(time_axis(scale), scale, facts.start.duration_ns), "dim")]
     for node, lane in list(by_node.items())[:LANES_MAX]:
-        yield [(node.ljust(margin), ""), *_draw_lane(lane, unicode)]
+        yield [(set_cell_size(node, margin), ""), *_draw_lane(lane, unicode)]
     if len(by_node) > LANES_MAX:
         yield [(f"and {len(by_node) - LANES_MAX} more nodes", "")]
     if marks.strip():

@@ -51,7 +51,11 @@ def complaint(folder: Path, extra: str, **files: str) -> str:
         LONG.replace(",", " , ").replace("\n", "\r\n"),
         "# measured somewhere\n\n" + LONG,
         '"from","to","rtt_us"\n"eu","us","80500"\nus,eu,82000\neu,eu,1000\nus,us,500\n',
-        "from,to,latency_ms\neu,us,40.25\nus,eu,41\neu,eu,0.5\nus,us,0.25\n",
+        "from,to,rtt_seconds\neu,us,0.0805\nus,eu,0.082\neu,eu,0.001\nus,us,0.0005\n",
+        "From;To;RTT (µs)\neu;us;80500\nus;eu;82000\neu;eu;1000\nus;us;500\n",
+        ",from,to,samples,rtt_ms\n0,eu,us,9,80.5\n1,us,eu,9,82\n2,eu,eu,9,1\n3,us,us,9,0.5\n",
+        "region;us;eu\neu;80,5;1\nus;0,5;82\n;;\n",
+        "Round-trip latency [s],eu,us\neu,0.001,0.0805\nus,0.082,0.0005\n",
         "eu,us\neu,1,80.5\nus,82,0.5\n",
         "\ufeff" + SQUARE,
     ],
@@ -131,8 +135,8 @@ def test_an_inline_matrix_has_units(tmp_path: Path) -> None:
         (
             "a,b\n1,2\n",
             "{all: eu}",
-            "6: network.regions.matrix: rtt.csv: expected from,to,rtt_ms, or a square with "
-            "the same names on top and left",
+            "6: network.regions.matrix: rtt.csv: expected from,to,rtt_ms in the first line, or a square with "
+            "the same names on top and left, without a title or row numbers",
         ),
         (
             "from,to,rtt_ms\neu,us\n",
@@ -178,9 +182,17 @@ def test_a_missing_file_is_named(tmp_path: Path) -> None:
         ("data.csv", "latency_ms\n2\n1.5\n", (1_500_000, 2_000_000)),
         ("data.csv", "run,fsync_us,mean\n1,30,x\n2,10,x\n", (10_000, 30_000)),
         ("{file: data.csv, column: b_ms}", "a_ms,b_ms\n1,2\n3,4\n", (2 * MS, 4 * MS)),
-        ("{file: data.csv, unit: ms}", "name,value\nx,1\ny,\nz,0.0000001\n", (0, MS)),
+        ("{file: data.csv, column: value, unit: ms}", "name,value\nx,1\ny,\nz,0.0000001\n", (0, MS)),
         ("{file: data.csv, unit: s}", "1\n2\n", (1000 * MS, 2000 * MS)),
         ("{file: data.csv, column: v, unit: us}", "v\n1\n", (1000,)),
+        ("{file: data.csv, unit: ms}", "# pandas\n,latency_ms\n0,70\n1,80\n", (70 * MS, 80 * MS)),
+        ("data.csv", "Pause (ms)\n2\n", (2 * MS,)),
+        ("data.csv", "RTT (µs)\n2\n", (2000,)),
+        ("data.csv", "rtt_seconds\n2\n", (2000 * MS,)),
+        ("data.csv", "pause_min\n2\n", (120_000 * MS,)),
+        ("{file: data.csv, column: rtt_min, unit: ms}", "rtt_min,rtt_max\n2,3\n", (2 * MS,)),
+        ("data.csv", "requests_per_s,d,wait_ms\n9,9,2\n", (2 * MS,)),
+        ("data.csv", "sep=;\nrun;pause_ms;\n1;0,5;\n2;1,250;\n;;\n", (500_000, 1_250_000)),
     ],
 )
 def test_measured_values(written: str, text: str, expected: tuple[int, ...], tmp_path: Path) -> None:
@@ -196,17 +208,17 @@ def test_measured_values(written: str, text: str, expected: tuple[int, ...], tmp
         (
             "data.csv",
             "a_ms,b_ms\n1,2\n",
-            "data.csv: expected one column such as latency_ms, found 2; set `column:`",
+            "data.csv: found 2 columns whose header ends in a unit; set `column:` to one of 'a_ms', 'b_ms'",
         ),
         (
             "data.csv",
             "latency\n1\n",
-            "data.csv: expected one column such as latency_ms, found 0; set `column:`",
+            "data.csv: the values have no unit; set `unit:` to one of ns, us, ms, s, min, h, d",
         ),
         (
             "{file: data.csv, column: c_ms}",
             "a_ms,b_ms\n1,2\n",
-            "data.csv has no column 'c_ms' in its first line",
+            "data.csv: found no columns called 'c_ms'; set `column:` to one of 'a_ms', 'b_ms'",
         ),
         (
             "{file: data.csv, column: a}",
@@ -215,7 +227,7 @@ def test_measured_values(written: str, text: str, expected: tuple[int, ...], tmp
         ),
         ("data.csv", "latency_ms\n", "data.csv has no values"),
         ("data.csv", "latency_ms\nfast\n", "data.csv, line 2: found text, expected a number"),
-        ("{file: data.csv, unit: ms}", "a\nx\n", "data.csv has no numeric column"),
+        ("{file: data.csv, unit: ms}", "a\nx\n", "data.csv, line 2: found text, expected a number"),
     ],
 )
 def test_bad_measured_values(written: str, text: str, expected: str, tmp_path: Path) -> None:
@@ -223,6 +235,61 @@ def test_bad_measured_values(written: str, text: str, expected: str, tmp_path: P
     extra = f"disk: {{fsync: {{empirical: {written}}}}}"
 
     assert complaint(tmp_path, extra, data=text) == f"6: disk.fsync.empirical: {expected}"
+
+
+@pytest.mark.parametrize(
+    ("text", "cause"),
+    [
+        ("run,latency\n1,70\n", "set `column:` to one of 'run', 'latency'"),
+        ("rtt_min,rtt_max\n1,2\n", "set `column:` to one of 'rtt_min', 'rtt_max'"),
+        ("latency_us\n70\n", "the header says us, but `unit:` says ms"),
+        ("0,5\n1,5\n", "no header"),
+        ("pause_ms\n0,5\n", "write numbers without commas"),
+        ("0\n70\n80\n", "pandas"),
+        ("pause_ms\n1\ninf\n", "line 3: found inf"),
+        ("inf\n1\n", "line 1: found inf"),
+        ('pause_ms\n"1,250"\n', "thousands separator"),
+        ("run;pause_ms\n1;450\n2;8.000\n", "thousands separator"),
+        ("run;pause_ms\n1;0,5\n2;8.25\n", "one with a point"),
+        ("run,pause_ms\n1,5\nTotal,5\n", "line 3: found a total"),
+        ("Report,\nrun,pause_ms\n1,5\n", "remove any title"),
+    ],
+)
+def test_ambiguous_measurements_are_refused(text: str, cause: str, tmp_path: Path) -> None:
+    extra = "disk: {fsync: {empirical: {file: data.csv, unit: ms}}}"
+
+    assert cause in complaint(tmp_path, extra, data=text)
+
+
+@pytest.mark.parametrize(
+    ("matrix", "cause"),
+    [
+        *[
+            (f"from,to,{word}_us\neu,us,1\n", "write rtt_us")
+            for word in ("latency", "delay", "owd", "one_way")
+        ],
+        ("Latency,eu,us\neu,0,1\nus,1,0\n", "write rtt_ms"),
+        ("from,to,rtt_min\neu,us,1\n", "minutes or the minimum"),
+        ("from,to,rtt\neu,us,1\n", "no known unit"),
+        ("from,to,rtt_ticks\neu,us,1\n", "no known unit"),
+        ("rtt_ticks,eu,us\neu,0,1\nus,1,0\n", "no known unit"),
+        ("from,to,p50_ms,p99_ms\neu,us,1,2\n", "keep only one of 'p50_ms', 'p99_ms'"),
+        ("from,to,rtt_ms\neu,us,80,5\n", "write numbers without commas"),
+        ("from,to,rtt_ms\neu,us,inf\nus,eu,80\n", "line 2: found inf"),
+        (",eu,us\neu,0,80\nus,0\n", "line 3: found too few cells"),
+    ],
+)
+def test_ambiguous_matrices_are_refused(matrix: str, cause: str, tmp_path: Path) -> None:
+    extra = "network: {regions: {matrix: rtt.csv, place: {all: eu, n1: us}}}"
+
+    assert cause in complaint(tmp_path, extra, rtt=matrix)
+
+
+def test_a_file_that_is_no_table_is_not_quoted(tmp_path: Path) -> None:
+    found = complaint(tmp_path, "disk: {fsync: {empirical: data.csv}}", data="user,hunter2\nroot,x\n")
+
+    assert "expected one line of headers" in found
+    assert "hunter2" not in found
 
 
 def test_negative_lengths_are_refused(tmp_path: Path) -> None:
