@@ -15,9 +15,10 @@ system, and durations are nanoseconds. An election with the status `ok` has all 
 | patroni | patroni | the dynamic configuration, and watchdog | the section of the DCS, or empty |
 | sentinel | redis-sentinel | quorum, its timers, min_replicas_to_write and _max_lag, persistence | |
 
-Kubernetes also has `release_on_cancel`, which overrides the preset.
+Kubernetes also has `release_on_cancel`, which overrides the preset, and `http2` if a variable sets it.
 Consul also has `raft_prevote_disabled` if a file sets it.
 Vault also has `setup_time`, or on Consul `grace_period`, if the user states it.
+Vault on Consul also has `session_ttl_min`, and Sentinel `master_reboot_down_after_period`, if they are given.
 
 No field contains text from a file other than the names of objects, hosts and settings.
 """
@@ -47,7 +48,7 @@ Status = Literal["ok", "unresolved", "disabled", "invalid", "unsupported"]
 not start, or form no cluster. `unsupported`: the system or one of its settings cannot be simulated."""
 
 CODES: dict[Status, tuple[str, ...]] = {
-    "invalid": ("would-not-start", "duplicate-identity"),
+    "invalid": ("would-not-start", "duplicate-identity", "session-refused"),
     "unresolved": ("value-unresolved",),
     "unsupported": ("not-supported", "cluster-paused", "identity-unclear"),
     "disabled": ("no-election", "election-off"),
@@ -123,7 +124,7 @@ _FAILING = (
     "unreadable-file", "would-not-start", "duplicate-identity", "value-unresolved", "election-off",
     "too-few-voters", "no-spare-voter", "no-candidate", "two-voters", "quorum-unreachable", "quorum-of-all",
     "unsafe-timers", "no-stable-leader", "requirement-unmet", "requirement-not-guaranteed",
-    "requirement-needs-failover",
+    "requirement-needs-failover", "session-refused",
 )  # fmt: skip
 _UNDECIDED = (
     "identity-unclear", "shared-identity", "not-supported", "option-overridden", "requirement-undecided",

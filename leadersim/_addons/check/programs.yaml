@@ -11,6 +11,8 @@
 #   unit               `s`, if those take bare seconds
 #   scales_with        its only timer, to which the others are proportional
 #   has_config_file    whether a configuration file can set its timers
+#   release_gate       the feature gate that sets ReleaseOnCancel
+#   gates_off          the other feature gates of its election, which its defaults assume to be off
 #   versions           the oldest and the newest release that were read; for others, no default is used.
 #                      A library's versions are not those of the images, so they are only in `source`.
 #   source             the repository and the files
@@ -20,6 +22,7 @@ programs:
     image: kube-scheduler
     block: kubescheduler
     preset: kube-scheduler
+    gates_off: [CoordinatedLeaderElection]
     switch: [--leader-elect]
     lease_duration: 15s
     renew_deadline: 10s
@@ -38,6 +41,8 @@ programs:
     image: kube-controller-manager
     block: kubecontrollermanager
     preset: kube-controller-manager
+    release_gate: ControllerManagerReleaseLeaderElectionLockOnExit
+    gates_off: [CoordinatedLeaderElection]
     switch: [--leader-elect]
     lease_duration: 15s
     renew_deadline: 10s

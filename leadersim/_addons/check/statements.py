@@ -36,6 +36,7 @@ class Settings(Model):
     renew_deadline: PositiveDuration | None = None
     retry_period: PositiveDuration | None = None
     release_on_cancel: bool | None = None
+    http2: bool | None = None
     # etcd
     heartbeat_interval: PositiveDuration | None = None
     election_timeout: PositiveDuration | None = None
@@ -56,6 +57,7 @@ class Settings(Model):
     setup_time: Duration | None = None
     grace_period: Duration | None = None
     session_ttl: PositiveDuration | None = None
+    session_ttl_min: PositiveDuration | None = None
     lock_wait_time: PositiveDuration | None = None
     # Patroni
     ttl: PositiveDuration | None = None
@@ -72,6 +74,7 @@ class Settings(Model):
     down_after_milliseconds: PositiveDuration | None = None
     failover_timeout: PositiveDuration | None = None
     parallel_syncs: Count | None = None
+    master_reboot_down_after_period: Duration | None = None
     min_replicas_to_write: Amount | None = None
     min_replicas_max_lag: Duration | None = None
     persistence: Literal[PERSISTENCE] | None = None  # type: ignore[valid-type]

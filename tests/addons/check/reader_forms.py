@@ -34,7 +34,7 @@ FORMS = {
         'storage "s3" {}\nha_storage "consul" {\n session_ttl = "1m"\n}',
         "vault ? 60000 (15000) ?",
     ),
-    "vault with a bare session_ttl": ('storage "consul" { session_ttl = "20" }', "vault invalid"),
+    "vault with a bare session_ttl": ('storage "consul" { session_ttl = "20" }', "vault ? ? (15000) ?"),
     "vault with a short session": ('storage "consul" { session_ttl = "5s" }', "vault invalid"),
     "a forced new cluster": ("initial-cluster: a=x,b=y,c=z\nforce-new-cluster: true", "etcd unsupported"),
     "vault on files": ('storage "file" {}', "vault disabled"),

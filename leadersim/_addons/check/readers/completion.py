@@ -104,7 +104,8 @@ def complete(members: list[Draft], options: Options) -> ConfiguredElection:
         _state_settings(member)
         _state_sizes(member)
         report_shared_by_replicas(member)
-        if member.verify and not member.refusals and member.has_all_settings:
+        is_ready = member.has_all_settings or member.verifies_early
+        if member.verify and not member.refusals and is_ready:
             member.verify(member)
     draft = _choose_representative(members)
     first = members[0]

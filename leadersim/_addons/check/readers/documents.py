@@ -1,7 +1,7 @@
 """The syntax of configuration files: YAML, JSON and HCL become trees of text with line numbers.
 
-The format is recognised by content. The files are untrusted: tags construct nothing, no file is opened here,
-the work is limited, and no message quotes the text or a parser.
+The format is recognised by content, or by the suffix `.hcl` or `.cfg`. The files are untrusted: tags
+construct nothing, no file is opened here, the work is limited, and no message quotes the text or a parser.
 """
 
 from __future__ import annotations
@@ -36,6 +36,7 @@ _TEMPLATE = re.compile(r"(?m)^\$|^[^#\n]*(\{\{(?! *Get)|\{%|<%|%\{~? *(if|for) )
 _SCRIPT = re.compile(r"(?m)\A#!|^(ExecStart=|FROM |[ \t]*(sudo )?(cat|tee|echo|printf|sed) )")
 _VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
 _YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|(\{\s*)?["']?[\w./-]+["']?:(\s|$)""")
+_ZOOKEEPER_SERVER = re.compile(r"server\.\d+\s*[:=]")
 _HCL = re.compile(
     r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{'
     r'|(server|performance|autopilot)"?[ =]*(\{|true|false|"?\$)'
@@ -71,6 +72,7 @@ class ConfigNode:
     location: Location = Location("")  # noqa: RUF009
     keys: dict[str, ConfigNode] = field(default_factory=dict)
     items: list[ConfigNode] = field(default_factory=list)
+    is_quoted: bool = False  # only in YAML and JSON
 
     def __bool__(self) -> bool:
         return bool(self.text or self.keys or self.items)
@@ -204,16 +206,19 @@ def printable_path(path: str) -> str:
 
 def suggest_system(system: str = "SYSTEM") -> str:
     """Return what to do about input that is not read."""
-    call = f"leadersim check {system} --set KEY=VALUE"
-    if not is_command_line():
-        call = f"check({system!r}, settings={{...}})"
-    return f"pass the product's own configuration file, or give its values: `{call}`"
+    return f"pass the product's own configuration file, or give its values: `{write_call(system)}`"
+
+
+def write_call(system: str) -> str:
+    """Return the command, or the call in Python, that checks a system without a file."""
+    if is_command_line():
+        return f"leadersim check {system} --set KEY=VALUE"
+    return f"check({system!r}, settings={{...}})"
 
 
 def parse(document: ConfigDocument, errors: list[Unreadable]) -> Iterator[ConfigDocument]:
     """Yield the documents in a text. A part that is broken adds to `errors` and does not hide the others."""
-    significant = (line.strip() for line in document.lines if not re.match(r"\s*(#|//|\{[{%#]|$)", line))
-    is_yaml = _YAML.match(next(significant, ""))
+    is_yaml = _is_yaml(document)
     starts = [n for n, line in enumerate(document.lines) if is_yaml and n and re.match(r"---(\s|$)", line)]
     for start, end in zip([0, *starts], [*starts, None], strict=True):
         document.budget.spend(200)
@@ -228,6 +233,17 @@ def parse(document: ConfigDocument, errors: list[Unreadable]) -> Iterator[Config
             errors.append(error)
 
 
+def _is_yaml(document: ConfigDocument) -> bool:
+    """Return whether a file is YAML or JSON. Java's properties look like YAML if they use colons."""
+    significant = (line.strip() for line in document.lines if not re.match(r"\s*(#|//|\{[{%#]|$)", line))
+    first_line = next(significant, "")
+    if document.name.endswith(".hcl"):
+        return first_line.startswith("{")  # JSON is valid HCL
+    if document.name.endswith(".cfg") or any(map(_ZOOKEEPER_SERVER.match, document.lines)):
+        return False
+    return bool(_YAML.match(first_line))
+
+
 def _parse_text(document: ConfigDocument) -> ConfigDocument:
     """Parse HCL, and refuse templates, scripts and units."""
     document.budget.spend(3 * sum(len(line) + 1 for line in document.lines))
@@ -237,7 +253,7 @@ def _parse_text(document: ConfigDocument) -> ConfigDocument:
         raise Unreadable(document.location, f"scripts and systemd units cannot be read; {suggest_system()}")
     if _TEMPLATE.search(text):
         raise Unreadable(document.location, IS_TEMPLATE)
-    if _HCL.search(text):
+    if document.name.endswith(".hcl") or _HCL.search(text):
         document.root = _build_hcl(document)
         document.syntax = "hcl"
     return document
@@ -274,6 +290,7 @@ def _build_yaml(document: ConfigDocument) -> ConfigNode:
             return node
         if isinstance(event, yaml.ScalarEvent):
             node.text = _read_scalar(event)
+            node.is_quoted = bool(event.style)
         else:
             while isinstance(child := next(events), yaml.NodeEvent):
                 node.items.append(build(child, depth + 1))

@@ -48,6 +48,15 @@ _EXPECTED = {
     "count": "a whole number above zero",
     "flag": "true or false",
 }
+_OTHER_NUMBER = re.compile(r"\+?[1-9][0-9_]*(\.0*|(\.[0-9]*)?[eE]\+?[0-9]+)")
+_OTHER_SPELLINGS = {
+    "duration": re.compile(r"(?=.*[1-9])\+?([0-9.]+(ns|[uµμ]s|ms|s|m|h))+"),
+    "ms": _OTHER_NUMBER,
+    "s": _OTHER_NUMBER,
+    "count": _OTHER_NUMBER,
+    "flag": re.compile("[yYnN]"),
+}
+"""What `value_of` does not read, but Go or YAML does, such as `+15s`, `2000.0` and `y`."""
 
 
 def value_of(entry: ConfigEntry, unit: Unit) -> int | None:
@@ -109,6 +118,9 @@ class Draft(ConfiguredElection):
         refusals: Why it cannot be simulated, whatever the options say.
         reasons: Why a value is missing, and the line that shows it, by key.
         verify: Applies the program's rules, once `--set` has completed the settings.
+        verifies_early: Whether `verify` also applies while some settings are missing.
+        knows_parser: Whether the program is known not to start with a value that is not of its unit.
+        sources: The files that its program merges, in their order.
         max_replicas: The most replicas that an autoscaler may run.
         statements: What `--set` says about it, by key.
     """
@@ -124,6 +136,9 @@ class Draft(ConfiguredElection):
     refusals: list[FileFinding] = field(default_factory=list)
     reasons: dict[str, tuple[str, Location]] = field(default_factory=dict)
     verify: Callable[[Draft], None] | None = None
+    verifies_early: bool = False
+    knows_parser: bool = False
+    sources: list[ConfigDocument] = field(default_factory=list)
     max_replicas: int = 0
     statements: dict[str, Statement] = field(default_factory=dict)
 
@@ -215,6 +230,8 @@ class Draft(ConfiguredElection):
             self.require(keys, f"the value of {name} is not literal", entry.location)
         elif re.fullmatch(r"(\+|0[xob]?|[0-9]+[_e])[0-9a-f_]+", node.text):  # to Go, 0100 is 64
             self.require(keys, f"the value of {name} is not a plain decimal number", entry.location)
+        elif not self.knows_parser or _OTHER_SPELLINGS[unit].fullmatch(node.text):
+            self.require(keys, f"we cannot read the value of {name} as {_EXPECTED[unit]}", entry.location)
         elif "#" in node.text:
             reason = f"the comment after {name} is read as part of its value; move it to a line of its own"
             self.refuse("invalid", reason, entry.location)

@@ -85,7 +85,7 @@ def _read_text(name: str) -> str:
         raise Unreadable(Location(name), TOO_LARGE)
     text = text_of(data)
     if "\0" in text:
-        raise Unreadable(Location(name), "this is a binary file; name a configuration file")
+        raise Unreadable(Location(name), "this is a binary file; name a configuration file, saved as UTF-8")
     return text
 
 

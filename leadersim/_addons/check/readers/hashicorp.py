@@ -4,8 +4,11 @@ from __future__ import annotations
 
 from collections.abc import Iterator
 from dataclasses import replace
+from typing import Any
 
-from leadersim._addons.check.election import FileSetting, Unit
+from analysis.formatting import format_duration
+from analysis.grouping import group_by
+from leadersim._addons.check.election import FileFinding, FileSetting, Unit
 from leadersim._addons.check.readers.documents import ConfigDocument, ConfigEntry, printable
 from leadersim._addons.check.readers.draft import Draft, value_of
 from protocols.products.hashicorp import consul as lock
@@ -55,6 +58,17 @@ _ENDPOINTS: dict[str, list[tuple[str, str, list[str]]]] = {
 the address, of which the first that is written counts. Sources: `agent/config/builder.go` of Consul, and
 `normalizeAddrs` of Nomad."""
 _LISTENERS = (("bind_addr",), ("api_addr",), ("listener", "tcp", "address"))
+_TTL_MIN = "session_ttl_min"
+_SIGNS_OF_NOMAD = ("server", "enabled"), ("server", "raft_multiplier"), ("server", "bootstrap_expect")
+_SIGNS_OF_CONSUL = (
+    ("server",),
+    ("bootstrap_expect",),
+    ("performance", "raft_multiplier"),
+    (_NO_PRE_VOTE,),
+    (_TTL_MIN,),
+)
+_KEPT_BY_NOMAD = ("enabled", "bootstrap_expect", "leave_on_terminate", "min_quorum")
+"""The settings for which `Config.Merge` takes false or 0 as unset, so that a later file cannot undo them."""
 _OF_NOMAD_AND_CONSUL = {"autopilot", "leave_on_terminate"}
 _CHECKED = 'only "raft" and "consul" can be checked'
 _CLIENT = "this agent is not a server; pass the configuration of a server"
@@ -62,14 +76,46 @@ _CLIENT = "this agent is not a server; pass the configuration of a server"
 
 def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
     """Yield a draft for each server's configuration."""
-    files = [document for document in documents if document.syntax == "hcl" or _is_json(document)]
+    files = [document for document in documents if _is_parsed(document) and not is_skipped(document)]
     files.sort(key=lambda document: document.name)  # the order in which an agent merges those of a folder
-    vaults = [draft for document in files for draft in _read_vault(document)]
-    drafts = [*vaults, *_read_nomad(files), *_read_consul(files)]
+    drafts = [draft for document in files for draft in _read_vault(document)]
+    loose = []
+    for folder, own in group_by(files, lambda document: document.folder).items():
+        if folder.suffix == ".d":
+            drafts += _read_folder(own)
+        else:
+            loose += own
+    loose.sort(key=lambda document: document.name)
+    drafts += [*_read_nomad(loose), *_read_consul(loose)]
     for draft in drafts:
-        _account_for_folder(draft, documents)
+        _account_for_folder(draft, files)
         _read_identities(draft, _find_own_files(draft, drafts, files))
+        if draft.variant == "vault":
+            _take_from_consul(draft, drafts)
         yield draft
+
+
+def is_skipped(document: ConfigDocument) -> bool:
+    """Return whether a file is in a folder such as consul.d, but not in a format that its suffix allows."""
+    is_json = document.name.endswith(".json") and _is_json(document)
+    return document.folder.suffix == ".d" and not document.name.endswith(".hcl") and not is_json
+
+
+def _is_parsed(document: ConfigDocument) -> bool:
+    return document.syntax == "hcl" or _is_json(document)
+
+
+def _read_folder(files: list[ConfigDocument]) -> Iterator[Draft]:
+    """Yield the one agent that merges all files of a folder such as consul.d, if they configure a server."""
+    if any(_has_any(file, *_SIGNS_OF_NOMAD) for file in files):
+        yield _read_nomad_agent(_find_main(files, _SIGNS_OF_NOMAD), files)
+    elif any(_has_any(file, *_SIGNS_OF_CONSUL) for file in files):
+        yield _read_consul_agent(_find_main(files, _SIGNS_OF_CONSUL), files)
+
+
+def _find_main(files: list[ConfigDocument], signs: tuple[tuple[str, ...], ...]) -> ConfigDocument:
+    """Return the file after which an agent is named: the last that has the first of these paths."""
+    return next(file for path in signs for file in reversed(files) if _has_any(file, path))
 
 
 def take_defaults(draft: Draft) -> Draft:
@@ -79,7 +125,7 @@ def take_defaults(draft: Draft) -> Draft:
 
 
 def _account_for_folder(draft: Draft, documents: list[ConfigDocument]) -> None:
-    """Count the named files beside an agent's as its own. Of a folder such as consul.d, all are needed."""
+    """Count the parsed files beside an agent's as its own. Of a folder such as consul.d, all are needed."""
     folder = draft.document.folder
     named = {folder / document.name: document for document in documents if document.folder == folder}
     for path in entries(folder) if folder.suffix == ".d" else named:
@@ -89,7 +135,9 @@ def _account_for_folder(draft: Draft, documents: list[ConfigDocument]) -> None:
             named[path].used = True
         else:
             draft.refuse(
-                "unresolved", f"the program also reads {printable(path.name)} in this folder; pass that too"
+                "unresolved",
+                f"the program also reads {printable(path.name)} in this folder; pass that too, "
+                "as valid HCL or JSON",
             )
 
 
@@ -129,6 +177,16 @@ def _find_last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | Non
     return None
 
 
+def _find_merged(draft: Draft, *path: str) -> ConfigEntry | None:
+    """Return the value at a path that an agent uses after it has merged its files."""
+    if draft.system == "nomad" and path[-1] in _KEPT_BY_NOMAD:
+        for document in reversed(draft.sources):
+            entry = _find_last([document], *path)
+            if entry and entry.node.text not in ("false", "0"):
+                return entry
+    return _find_last(draft.sources, *path)
+
+
 def _has_any(document: ConfigDocument, *paths: tuple[str, ...]) -> bool:
     return any(_find_last([document], *path) for path in paths)
 
@@ -142,6 +200,7 @@ def _choose_template(document: ConfigDocument) -> str:
 
 
 def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
+    draft.sources = documents
     for document in documents:
         document.used = True
     spec = SPECS[draft.system]
@@ -151,6 +210,9 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
     if entry and entry.node.text == "0" and draft.system == "nomad":
         entry = None
     template = _choose_template(draft.document)
+    # What else the parsers refuse depends on the release, but Consul has always refused 0.
+    if entry and entry.node.text == "0" and draft.system == "consul":
+        draft.refuse("invalid", f"{key} must be a whole number above zero", entry.location)
     draft.take(key, entry, FileSetting(key, getattr(usual, key), "count", template))
     if whole := _find_last(documents, *block):  # text in place of the block
         draft.require([key], f"the value of {whole.name} is not literal", whole.location)
@@ -159,9 +221,9 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
     for path, unit in _OPTIONAL[draft.system].items():
         name = path[-1]
         draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
-        if written := _find_last(documents, *path):
+        if written := _find_merged(draft, *path):
             draft.take(name, written, draft.optional[name], may_be_zero=True)
-    leaves = _find_last(documents, "leave_on_terminate")
+    leaves = _find_merged(draft, "leave_on_terminate")
     if draft.system == "nomad" and leaves and value_of(leaves, "flag"):
         draft.report("leaves-on-terminate", leaves.location)
     if misplaced := _find_last(documents, key):
@@ -226,15 +288,71 @@ def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> D
     draft.settings["raft_multiplier"] = draft.optional["raft_multiplier"]
     draft.require(["raft_multiplier", "servers"], "Vault's file does not show which Consul servers it uses")
     draft.optional["grace_period"] = FileSetting("grace_period", 0, "duration", template)  # only from `--set`
-    draft.verify = lambda draft: draft.validate(lambda **values: lock.check(replace(usual, **values)))
-    draft.verify(draft)  # the rules for the lock need not wait for the values of Consul
+    draft.optional[_TTL_MIN] = FileSetting(_TTL_MIN, lock.TTL_MIN, "duration", template, "assumed")
+    draft.verify = _verify_lock
+    draft.verifies_early = True  # the rules for the lock need not wait for the values of Consul
     return draft
 
 
+def _take_from_consul(vault: Draft, drafts: list[Draft]) -> None:
+    """Give Vault the settings of Consul's servers, if the files have those of exactly one datacenter.
+
+    Vault may use other servers, so the values are only assumed, and `--set` can replace them.
+    """
+    servers = [draft for draft in drafts if draft.system == "consul" and draft.status == "ok"]
+    if len({server.cluster for server in servers}) != 1:
+        return
+    for *_, key in _OF_SERVERS:
+        settings = [server.all_settings[key] for server in servers]
+        is_agreed = all(each.origin != "missing" and each.value == settings[0].value for each in settings)
+        if is_agreed and key in servers[0].settings:
+            vault.settings[key] = replace(settings[0].as_assumed(), location=None)
+    # Any of the servers may lead, so the highest limit counts.
+    limits = [_read_ttl_min(server, vault.optional[_TTL_MIN]) for server in servers]
+    limit = max(limits, key=lambda setting: (setting.origin == "missing", setting.value))
+    if limit.origin != "assumed":
+        vault.settings[_TTL_MIN] = limit
+    if limit.origin == "missing":
+        vault.require([_TTL_MIN], f"we cannot read Consul's {_TTL_MIN} as a duration such as 10s")
+    vault.notes.append(f"Vault is assumed to use the Consul servers of {servers[0].name}")
+
+
+def _read_ttl_min(server: Draft, default: FileSetting) -> FileSetting:
+    entry = _find_last(server.sources, _TTL_MIN)
+    value = value_of(entry, "duration") if entry else 0
+    if value is None:
+        return default.as_missing()
+    if not entry or value == 0:  # Consul takes zero for its default
+        return default
+    return replace(default, value=value, origin="written", location=entry.location)
+
+
+def _verify_lock(draft: Draft) -> None:
+    """Report a session that Consul would refuse, and otherwise apply the rules of its servers."""
+    ttl = draft.settings["session_ttl"]
+    limit = draft.all_settings[_TTL_MIN]
+    reason = ""
+    if ttl.value > lock.TTL_MAX:
+        reason = "Consul refuses a session_ttl above 24 h"
+    elif ttl.value < limit.value and "missing" not in (ttl.origin, limit.origin):
+        reason = f"Consul refuses a session_ttl below its {_TTL_MIN} of {format_duration(limit.value)}"
+        if limit.origin == "assumed":
+            reason += f". That limit is assumed; if yours is lower, pass Consul's files or give {_TTL_MIN}"
+    if reason:
+        location = ttl.location or draft.location
+        draft.refusals.append(FileFinding("session-refused", {"reason": reason}, location=location))
+        return
+
+    def check_servers(**values: Any) -> Iterator[str]:
+        values.pop(_TTL_MIN, None)
+        yield from lock.check(lock.ConsulLockParameters(**values, unsafe=True))
+
+    draft.validate(check_servers)
+
+
 def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
-    """Yield the servers. Each has a main file, which says whether the `server` block is enabled."""
-    signs = ("server", "enabled"), ("server", "raft_multiplier"), ("server", "bootstrap_expect")
-    own = [file for file in files if _has_any(file, *signs)]
+    """Yield the servers outside `*.d` folders. Each has a main file, which enables the `server` block."""
+    own = [file for file in files if _has_any(file, *_SIGNS_OF_NOMAD)]
     mains = [file for file in own if _has_any(file, ("server", "enabled"))] or own[:1]
     folders = {file.folder for file in own}
     relevant = []
@@ -244,13 +362,16 @@ def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
         if file in own or (has_shared_settings and file.folder in folders):
             relevant.append(file)
     for main in mains:
-        documents = _merge(main, mains, relevant)
-        draft = Draft.of("nomad", main)
-        _count(draft, _find_last(documents, "server", "bootstrap_expect"))
-        if _is_false(_find_last(documents, "server", "enabled")):
-            yield draft.refuse("disabled", _CLIENT)
-        else:
-            yield _read(draft, documents, "server")
+        yield _read_nomad_agent(main, _merge(main, mains, relevant))
+
+
+def _read_nomad_agent(main: ConfigDocument, documents: list[ConfigDocument]) -> Draft:
+    draft = Draft.of("nomad", main)
+    draft.sources = documents
+    _count(draft, _find_merged(draft, "server", "bootstrap_expect"))
+    if _is_false(_find_merged(draft, "server", "enabled")):
+        return draft.refuse("disabled", _CLIENT)
+    return _read(draft, documents, "server")
 
 
 def _is_false(entry: ConfigEntry | None) -> bool:
@@ -258,11 +379,10 @@ def _is_false(entry: ConfigEntry | None) -> bool:
 
 
 def _read_consul(files: list[ConfigDocument]) -> Iterator[Draft]:
-    """Yield the servers. Consul merges the files of a folder, so those without `server` apply to all."""
-    signs = ("server",), ("bootstrap_expect",), ("performance", "raft_multiplier"), (_NO_PRE_VOTE,)
+    """Yield the servers outside `*.d` folders. A file without `server` applies to those beside it."""
     # Nomad has these settings too, so a file with nothing else only adds to a server of Consul.
     additions = *_OPTIONAL["consul"], ("performance",), ("raft_multiplier",)
-    own = [file for file in files if _has_any(file, *signs)]
+    own = [file for file in files if _has_any(file, *_SIGNS_OF_CONSUL)]
     mains = [file for file in own if _has_any(file, ("server",))]
     relevant = []
     for file in files:
@@ -272,19 +392,19 @@ def _read_consul(files: list[ConfigDocument]) -> Iterator[Draft]:
     for document in sorted(own, key=lambda document: document not in mains):
         if document.used:
             continue
-        draft = Draft.of("consul", document)
-        role = _find_last([document], "server")
-        if _is_false(role):
-            yield draft.refuse("disabled", _CLIENT)
-            continue
-        if not role:
-            draft.notes.append(
-                "the file does not say `server = true`, but is treated as the configuration of a server"
-            )
-        yield _read_consul_server(draft, _merge(document, mains, relevant))
+        is_client = _is_false(_find_last([document], "server"))
+        yield _read_consul_agent(document, [document] if is_client else _merge(document, mains, relevant))
 
 
-def _read_consul_server(draft: Draft, documents: list[ConfigDocument]) -> Draft:
+def _read_consul_agent(main: ConfigDocument, documents: list[ConfigDocument]) -> Draft:
+    draft = Draft.of("consul", main)
+    role = _find_last(documents, "server")
+    if _is_false(role):
+        return draft.refuse("disabled", _CLIENT)
+    if not role:
+        draft.notes.append(
+            "the file does not say `server = true`, but is treated as the configuration of a server"
+        )
     expected = _find_last(documents, "bootstrap_expect")
     _count(draft, expected)
     alone = _find_last(documents, "bootstrap")

@@ -13,7 +13,8 @@ from leadersim._addons.check.readers.documents import (
     ConfigNode,
     printable,
 )
-from leadersim._addons.check.readers.draft import Draft, letters, value_of
+from leadersim._addons.check.readers.draft import Draft, is_variable, letters, value_of
+from leadersim._addons.check.readers.feature_gates import explain_unknown_gate, find_gates, find_gates_in_file
 from leadersim._addons.check.readers.manifests import VARIABLE, Container, Manifests, Resource, mentions
 from leadersim._addons.check.readers.programs import KnownProgram, identify_program, of_image
 from leadersim._addons.check.readers.unread import explain_installer
@@ -44,6 +45,7 @@ _FIELDS = {
 }
 _ASSUMED_ON = "leader election is assumed to be enabled, with the timers that you gave"
 _UNKNOWN_PROGRAM = "the defaults of this program are not known"
+_HTTP2 = FileSetting("DISABLE_HTTP2", 1, "flag", VARIABLE, words=("true", ""))
 _ABOUT_ELECTION = re.compile("leaderelect|renewdeadline")
 _LIKE_A_TIMER = re.compile(
     "lease(dur|ttl|time|renew|retry)|renew(dead|dur)|retryperiod"
@@ -116,6 +118,8 @@ def _read_workload(workload: Resource, manifests: Manifests) -> dict[ConfigNode,
 
 def _count_replicas(draft: Draft, workload: Resource, autoscaler: ConfigNode) -> None:
     written = autoscaler["minReplicas"] or workload.node["spec"]["replicas"]
+    if autoscaler and not autoscaler["minReplicas"]:
+        written = autoscaler.with_text("1")
     draft.max_replicas = autoscaler["maxReplicas"].count or 0
     if written:
         draft.count("members", "replicas", written.count, written.location)
@@ -149,7 +153,10 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
         is_flag = name not in container.expanded
         text = container.expand(identity.text) if is_flag else container.expanded[name]
         draft.identities[name] = identity.with_text(text)
-    reason = _explain_unknown_defaults(container, program)
+    _read_http2(draft, container)
+    gates = find_gates(container)
+    _read_release_gate(draft, program, gates)
+    reason = _explain_unknown_defaults(container, program) or explain_unknown_gate(gates, program)
     if reason:
         _require_unwritten(draft, reason)
     else:
@@ -165,6 +172,19 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
     elif is_off_by_default:
         _turn_off(draft, ConfigEntry(program.switch[0], container.node))
     return draft
+
+
+def _read_http2(draft: Draft, container: Container) -> None:
+    """client-go uses HTTP/1.1 if DISABLE_HTTP2 has any value, even `false`."""
+    if entry := container.variables.get(_HTTP2.name):
+        draft.choose("http2", entry, _HTTP2, 0)
+        if is_variable(entry.node):
+            draft.require(["http2"], f"the value of {entry.name} is not literal", entry.location)
+
+
+def _read_release_gate(draft: Draft, program: KnownProgram, gates: dict[str, ConfigEntry]) -> None:
+    if program.release_gate and program.release_gate in gates:
+        draft.take("release_on_cancel", gates[program.release_gate], draft.settings["release_on_cancel"])
 
 
 def _report_ignored_variables(draft: Draft, container: Container, program: KnownProgram) -> None:
@@ -228,8 +248,9 @@ def _read_configuration(resource: Resource) -> Draft | None:
         misspelled = draft.ignore_misspelled(entries, _FIELDS.values())
         entries = [entry for entry in entries if entry not in misspelled]
     _read_entries(draft, program, entries, is_file=True)
-    if not program.name:
-        _require_unwritten(draft, _UNKNOWN_PROGRAM)
+    reason = explain_unknown_gate(find_gates_in_file(root), program) if program.name else _UNKNOWN_PROGRAM
+    if reason:
+        _require_unwritten(draft, reason)
     return draft
 
 
@@ -242,6 +263,9 @@ def _read_entries(
     """Add the settings, with the program's defaults for those that no entry has."""
     draft.variant = program.preset
     draft.only_timer = program.scales_with
+    draft.optional["http2"] = _HTTP2
+    # A program parses its own variables, and may fall back to a default if it cannot.
+    draft.knows_parser = bool(program.name) and not any(entry.template == VARIABLE for entry in entries)
     if program.name:
         draft.is_lease_fixed = not ("lease_duration" in program.names or program.has_config_file or is_file)
     switch = _find_switch(entries)

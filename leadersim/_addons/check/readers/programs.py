@@ -32,6 +32,8 @@ class KnownProgram(Settings):
     unit: Unit = "duration"
     scales_with: str = ""
     has_config_file: bool = False
+    release_gate: str = ""
+    gates_off: tuple[str, ...] = ()
     versions: tuple[str, str] | None = None
     source: str = ""
 

@@ -17,7 +17,7 @@ from leadersim._addons.check.readers.documents import (
 from leadersim._addons.check.readers.draft import Draft
 from leadersim._addons.check.readers.files import STDIN, InputFile, read_files
 from leadersim._addons.check.readers.manifests import Manifests
-from leadersim._addons.check.readers.unread import find_unread
+from leadersim._addons.check.readers.unread import explain_format, find_unread
 from leadersim._addons.check.statements import Statement
 from leadersim._addons.check.symptoms import symptoms_in_file
 from sim.errors import UserError
@@ -147,6 +147,13 @@ def _explain_file(file: InputFile) -> Unreadable:
         )
     elif file.errors:
         return file.errors[0]
+    elif unread_format := explain_format(file):
+        reason = unread_format
+    elif any(map(hashicorp.is_skipped, file.documents)):
+        reason = (
+            "no election can be read from this file; in a folder such as consul.d, only HCL in *.hcl and "
+            "JSON in *.json is read, so rename it or leave it out"
+        )
     elif file.root["kind"]:
         reason = f"no container appears to use leader election; {suggest_system('kubernetes')}"
     else:

@@ -32,6 +32,8 @@ OF_SENTINEL = {
     "failover_timeout": FileSetting("failover-timeout", 180 * SECOND, "ms"),
     "parallel_syncs": FileSetting("parallel-syncs", 1, "count"),
 }
+_REBOOT_KEY = "master_reboot_down_after_period"
+_REBOOT = FileSetting("master-reboot-down-after-period", 0, "ms")
 OF_SERVER = {
     "min_replicas_to_write": FileSetting("min-replicas-to-write", 0, "count", template=SPACED),
     "min_replicas_max_lag": FileSetting("min-replicas-max-lag", 10 * SECOND, "s", template=SPACED),
@@ -50,7 +52,7 @@ Directives = dict[str, ConfigEntry]
 
 _SENTINEL = re.compile(
     r"sentinel\s+(monitor|down-after-milliseconds|failover-timeout|parallel-syncs"
-    r"|known-(sentinel|replica|slave))\s",
+    r"|(master|primary)-reboot-down-after-period|known-(sentinel|replica|slave))\s",
     re.IGNORECASE,
 )
 _ARGUMENT_COUNTS = {
@@ -294,7 +296,7 @@ def _explain_rejection(line: ConfigNode, masters: Container[str] | None) -> str:
 def _read_options(draft: Draft, lines: list[list[ConfigNode]]) -> dict[str, ConfigEntry]:
     entries: dict[str, ConfigEntry] = {}
     for option, _, *arguments in lines:
-        word = _normalise(option.text)
+        word = _normalise(option.text).replace("primary", "master")
         if word.startswith("known-"):
             continue
         if len(arguments) != (3 if word == "monitor" else 1) and not any(map(is_placeholder, arguments)):
@@ -360,15 +362,26 @@ def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:
 
 
 def _read_sentinel(draft: Draft, entries: dict[str, ConfigEntry], master: str) -> None:
-    for key, usual in OF_SENTINEL.items():
+    draft.knows_parser = True
+    for key, usual in (OF_SENTINEL | {_REBOOT_KEY: _REBOOT}).items():
         entry = entries.get(key)
-        if entry and (number := re.fullmatch(r"(\d+)([a-z]+)", entry.node.text)):
-            if number[2] != "ms":
-                draft.report("unit-ignored", entry.location, setting=printable(entry.name))
-            entry = entry._replace(node=entry.node.with_text(number[1]))
-        draft.take(key, entry, usual)
         name = key if key == "quorum" else f"sentinel {usual.name} {master}"
+        if key == _REBOOT_KEY and not entry:
+            draft.optional[key] = replace(usual, name=name, template=SPACED)
+            continue
+        draft.take(key, entry and _apply_atoi(draft, entry), usual, may_be_zero=key == _REBOOT_KEY)
         draft.settings[key] = replace(draft.settings[key], name=name, template=SPACED)
+
+
+def _apply_atoi(draft: Draft, entry: ConfigEntry) -> ConfigEntry:
+    """Return an option as C's `atoi` reads it, to which `5s`, `5,000` and `05` are all 5."""
+    number = re.fullmatch(r"\+?0*([0-9]+)(.*)", entry.node.text)
+    if not number or is_variable(entry.node):
+        return entry
+    digits, rest = number.groups()
+    if rest not in ("", "ms"):
+        draft.report("unit-ignored", entry.location, setting=printable(entry.name))
+    return entry._replace(node=entry.node.with_text(digits))
 
 
 def _read_servers(draft: Draft, servers: list[Directives]) -> None:

@@ -1,4 +1,4 @@
-"""Finds the servers in Kubernetes manifests. They are not read, so no check may pass beside them.
+"""Finds the servers in manifests, Compose files and environment files, beside which no check may pass.
 
 An image, an operator or an init container makes the configuration of a server only when it starts.
 """
@@ -8,7 +8,14 @@ from __future__ import annotations
 import re
 from collections.abc import Collection, Iterator
 
-from leadersim._addons.check.readers.documents import ConfigNode, Unreadable, printable, suggest_system
+from leadersim._addons.check.readers.documents import (
+    ConfigNode,
+    Unreadable,
+    printable,
+    suggest_system,
+    write_call,
+)
+from leadersim._addons.check.readers.files import InputFile
 from leadersim._addons.check.readers.manifests import Container, Manifests, Resource, mentions
 
 
@@ -30,6 +37,18 @@ _SIGNS = {
     ),
 }
 """The images of each system, and words that only the configuration of its servers has."""
+
+_VARIABLES = {
+    "etcd": "ETCD_",
+    "zookeeper": "ZOO_|ZOOKEEPER_|ZK_",
+    "nomad": "NOMAD_",
+    "consul": "CONSUL_",
+    "vault": "VAULT_|BAO_",
+    "patroni": "PATRONI_",
+    "sentinel": "(REDIS_|VALKEY_)?SENTINEL_",
+}
+"""How the environment variables of each system begin."""
+_ASSIGNMENT = re.compile(r"(export +)?([A-Z][A-Z0-9_]*) *=")
 
 _CHARTS = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
 _CLUSTERS = (
@@ -78,6 +97,24 @@ def find_unread(manifests: Manifests, controllers: Collection[ConfigNode]) -> It
                     f"this looks like {system}, which was not checked: manifests are read only for "
                     f"Kubernetes controllers. Leave it out, and {suggest_system(system)}",
                 )
+
+
+def explain_format(file: InputFile) -> str:
+    """Return what to do about a Compose file or an environment file, or "" for any other file."""
+    services = file.root["services"]
+    lines = [line.strip() for line in file.text.split("\n")]
+    assignments = [_ASSIGNMENT.match(line) for line in lines if line and not line.startswith("#")]
+    if any(service["image"] or service["build"] for service in services.keys.values()):
+        kind = "Compose files"
+        systems = [system for system, signs in _SIGNS.items() if mentions(services, signs)]
+    elif (assignments and assignments[0]) or file.name.endswith(".env"):
+        kind = "environment files"
+        names = "\n".join(assignment[2] for assignment in assignments if assignment)
+        systems = [system for system, start in _VARIABLES.items() if re.search(f"(?m)^({start})", names)]
+    else:
+        return ""
+    calls = " and ".join(f"`{write_call(system)}`" for system in systems or ["SYSTEM"])
+    return f"{kind} are not read; name the system, and give its values: {calls}"
 
 
 def _is_vault_agent(container: Container) -> bool:

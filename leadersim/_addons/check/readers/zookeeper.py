@@ -68,6 +68,10 @@ def _read_server(draft: Draft, files: dict[ConfigDocument, Properties]) -> Draft
         draft.refuse("unresolved", "continued lines are not read; write one property on each line")
     if any(re.match(r"(group|weight)\.", key) for key in properties):
         draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
+    if oracle := properties.get("oraclePath"):
+        draft.refuse(
+            "unsupported", "quorums with an oracle are not simulated; only majorities are", oracle.location
+        )
     return _read_settings(draft, properties)
 
 
@@ -114,6 +118,7 @@ def _count_voters(draft: Draft, servers: Properties) -> None:
 
 def _read_settings(draft: Draft, properties: Properties) -> Draft:
     entries = {name: ConfigEntry(name, node) for name, node in properties.items()}
+    draft.knows_parser = True
     draft.ignore_misspelled(entries.values(), (name for name, _ in SETTINGS.values()))
     for key, (name, unit) in SETTINGS.items():
         entry = entries.get(name)

@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Mapping
+from dataclasses import replace
 from typing import Any
 
 from analysis.formatting import format_seconds
@@ -129,13 +130,18 @@ class VaultOnConsul(LeaseSystem):
         return first_ns, first_ns + -(-KEEP_ALIVE_INTERVAL // renewal_ns) * renewal_ns
 
     def block(self) -> dict[str, Any]:
-        """Add the number of Consul's servers."""
-        return super().block() | {"servers": self.servers}
+        """Add the number of Consul's servers. The reader has compared the TTL with `session_ttl_min`."""
+        of_protocol = tuple(item for item in self.settings if item[0] != "session_ttl_min")
+        block = LeaseSystem.block(replace(self, settings=of_protocol)) | {"servers": self.servers}
+        if self.values["session_ttl"] < TTL_MIN:
+            block["unsafe"] = True
+        return block
 
     def retimed(self, timeout_ns: int) -> Values | None:
         """Return the TTL, if it is a whole number of seconds that Consul accepts."""
         ttl_ns = timeout_ns // TTL_MULTIPLIER
-        return None if ttl_ns % SECOND or ttl_ns < TTL_MIN else {"session_ttl": ttl_ns}
+        least_ns = self.values.get("session_ttl_min", TTL_MIN)
+        return None if ttl_ns % SECOND or ttl_ns < least_ns else {"session_ttl": ttl_ns}
 
     def assumptions(self) -> list[str]:
         """Return what Vault's file does not say about Consul, and what the failover time leaves out."""

@@ -50,8 +50,12 @@ class Kubernetes(LeaseSystem):
         return self.faults_named(*OF_LEADER, *of_standbys, *OF_COORDINATOR, "clock_drift")
 
     def summary_cases(self) -> list[FaultCase]:
-        """Return the silent connection, which can make a failover take several times as long."""
-        return [SILENT_CONNECTION] if self.has_standby else []
+        """Return the silent connection, which can make a failover take several times as long.
+
+        Only HTTP/2 keeps such a connection after a request has timed out.
+        """
+        has_http2 = self.values.get("http2", True)
+        return [SILENT_CONNECTION] if self.has_standby and has_http2 else []
 
     def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
         """Return one run of a case.
