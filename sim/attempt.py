@@ -107,6 +107,7 @@ def _attempt(
     try:
         with watch_for_loops(cluster.kernel.progress):
             cluster.begin()
+            cluster.limits.limit_totals(cluster.trace, scenario.duration_ns)
             _run_at_most(cluster, steps)
             cluster.finish()
     except NeverRuns as mistake:

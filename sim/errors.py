@@ -139,6 +139,9 @@ class Problem:
         return escape(f"{where}: {self.path}: {self.message}" if self.path else f"{where}: {self.message}")
 
 
+_PROBLEMS_SHOWN = 100
+
+
 class ScenarioError(UserError):
     """A scenario is invalid. The message lists each problem, with a corrected line if one is known.
 
@@ -153,10 +156,12 @@ class ScenarioError(UserError):
     def __str__(self) -> str:
         last = {problem.corrected_line: problem for problem in self.problems if problem.corrected_line}
         lines = []
-        for problem in self.problems:
+        for problem in self.problems[:_PROBLEMS_SHOWN]:
             lines.append(str(problem))
             if last.get(problem.corrected_line) is problem:
                 lines.append(escape(f"  write:  {problem.corrected_line}"))
+        if len(self.problems) > _PROBLEMS_SHOWN:
+            lines.append(f"and {len(self.problems) - _PROBLEMS_SHOWN:,} more problems")
         return "\n".join(lines)
 
     def __reduce__(self) -> tuple[type, tuple[list[Problem]]]:

@@ -157,25 +157,29 @@ class RunLimits:
             kernel.checks.append(check_time)
             kernel.check_every = min(kernel.check_every, _TIME_CHECK_EVENTS)
 
+    def limit_totals(self, trace: Trace, end_ns: int) -> None:
+        """End the run with a UserError once it has had too many events or records."""
+        duration_ns = end_ns - trace.kernel.start_ns
+
+        def check() -> None:
+            records = _count_records(trace)
+            if records > RECORDS_MAX:
+                expected = max(records, records * duration_ns // max(1, trace.kernel.elapsed_ns))
+                _refuse("keep", expected, "records", duration_ns)
+            if self.events > EVENTS_MAX:
+                _refuse("need", self.events, "events", duration_ns)
+
+        trace.kernel.checks.append(check)
+
     def limit_work(self, trace: Trace, end_ns: int) -> None:
         """End the run with a UserError once it is clear that it needs too many events or records."""
         start_ns = trace.kernel.start_ns
         duration_ns = end_ns - start_ns
 
-        def kept() -> int:
-            return len(trace.events) + len(trace.details or ())
-
-        def check() -> None:
-            if kept() > RECORDS_MAX:
-                expected = max(kept(), kept() * duration_ns // max(1, trace.kernel.elapsed_ns))
-                _refuse("keep", expected, "records", duration_ns)
-            if self.events > EVENTS_MAX:
-                _refuse("need", self.events, "events", duration_ns)
-
         def extrapolate(_: object) -> None:
             elapsed_ns = trace.kernel.elapsed_ns
             events = self.events - self._reserved
-            records = kept()
+            records = _count_records(trace)
             if events > _SAMPLE_EVENTS and events * duration_ns > EVENTS_MAX * elapsed_ns:
                 _refuse("need", events * duration_ns // elapsed_ns, "events", duration_ns)
             if records > _SAMPLE_RECORDS and records * duration_ns > RECORDS_MAX * elapsed_ns:
@@ -186,8 +190,12 @@ class RunLimits:
             if time_ns < end_ns:
                 trace.kernel.call_at(time_ns, extrapolate, key=FIRST_KEY)
 
-        trace.kernel.checks.append(check)
+        self.limit_totals(trace, end_ns)
         schedule(start_ns + _FIRST_NS)
+
+
+def _count_records(trace: Trace) -> int:
+    return len(trace.events) + len(trace.details or ())
 
 
 def _double_past_next_event(kernel: Kernel) -> int:

@@ -2,14 +2,14 @@
 
 from __future__ import annotations
 
-from collections import defaultdict
+from collections import Counter, defaultdict
 from collections.abc import Mapping
 from contextlib import suppress
 from typing import NamedTuple
 
 from protocols.api import SECOND, NodeId, ProtocolSpec, find_main_timer
 from sim.cluster.end_of_run import longest_timer
-from sim.errors import AdapterError
+from sim.errors import AdapterError, UserError
 from sim.interface import call_cache
 from sim.kernel.watchdog import EndlessLoop, watch_for_loops
 from sim.steps.execution import EFFECTS, Execution, Setup
@@ -20,6 +20,15 @@ HOUSEKEEPING_FACTOR = 20
 """A timer has nothing to do with elections if it is never touched, and this much longer than all that are."""
 IDLE_TICKS = 3
 """A timer is a tick if it fires so often in a row without an effect, and then makes a contender act."""
+TINY_NS = 100_000
+TINY_FACTOR = 1000
+TINY_FIRINGS = 100
+"""A timer is in the wrong unit if it keeps firing, although it is below `TINY_NS`, and `TINY_FACTOR` times
+shorter than the longest setting."""
+
+
+class TinyTimer(UserError):
+    """A protocol sets a timer in seconds or milliseconds, so that hardly any simulated time can pass."""
 
 
 class ObservedBehaviour(NamedTuple):
@@ -66,7 +75,9 @@ def _observe(spec: ProtocolSpec) -> ObservedBehaviour:
     defaults = spec.parameters()
     execution = Execution(Setup(spec, defaults))
     untouched: set[str] = set()
+    declared_ns = longest_timer(defaults)
     ticks = _watch_ticks(execution)
+    _refuse_tiny_timers(execution, declared_ns)
     try:
         with watch_for_loops(lambda: execution.events):
             execution.start()
@@ -75,13 +86,14 @@ def _observe(spec: ProtocolSpec) -> ObservedBehaviour:
             late = _watch_leader(run, execution, 1500)
             if run.leaders:  # a timer that has the same deadline both times was not touched in between
                 untouched = {name for name, _ in early & late}
+    except TinyTimer:
+        raise
     except AdapterError:  # it says nothing about the protocol, and must not be remembered
         raise
     except (Exception, EndlessLoop, SystemExit):
         pass  # the first test case meets this bug again, and reports it
 
     timers = execution.longest_timers
-    declared_ns = longest_timer(defaults)
     housekeeping = _find_housekeeping(timers, untouched, declared_ns)
     longest_ns = max((ns for name, ns in timers.items() if name not in housekeeping), default=0)
     constant_ns = 0
@@ -96,6 +108,23 @@ def _find_housekeeping(timers: Mapping[str, int], untouched: set[str], declared_
     touched_ns = [ns for name, ns in timers.items() if name not in untouched]
     threshold_ns = HOUSEKEEPING_FACTOR * max([declared_ns, *touched_ns])
     return frozenset(name for name in untouched if timers[name] > threshold_ns)
+
+
+def _refuse_tiny_timers(execution: Execution, declared_ns: int) -> None:
+    """Have the execution raise `TinyTimer` once it is clear that a timer is not in nanoseconds."""
+    limit_ns = min(TINY_NS, (declared_ns or SECOND) // TINY_FACTOR)
+    firings: Counter[str] = Counter()
+
+    def on_fired(node: NodeId, name: str) -> None:
+        firings[name] += 1
+        longest_ns = execution.longest_timers[name]
+        if 0 < longest_ns < limit_ns and firings[name] > TINY_FIRINGS:
+            raise TinyTimer(
+                f"the timer {name!r} keeps firing after at most {longest_ns} ns; timers are set in "
+                f"nanoseconds, so write `{longest_ns} * SECOND` or `{longest_ns} * MS`"
+            )
+
+    execution.world.listen("fired", on_fired)
 
 
 def _watch_ticks(execution: Execution) -> set[str]:

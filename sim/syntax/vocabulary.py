@@ -5,6 +5,7 @@ from __future__ import annotations
 import difflib
 import re
 from collections.abc import Collection
+from functools import cache
 
 # Each key or word of the scenario format, and the guesses that mean it. Earlier entries take precedence.
 _SYNONYMS = {
@@ -97,7 +98,16 @@ _TYPO_SIMILARITY = 0.75
 
 def find_synonyms(word: str) -> list[str]:
     """Return the keys and words of the scenario format that `word` is a synonym of, the likeliest first."""
-    return [name for name, guesses in _SYNONYMS.items() if word in guesses.split()]
+    return list(_index_synonyms().get(word, ()))
+
+
+@cache
+def _index_synonyms() -> dict[str, list[str]]:
+    meanings: dict[str, list[str]] = {}
+    for name, guesses in _SYNONYMS.items():
+        for guess in guesses.split():
+            meanings.setdefault(guess, []).append(name)
+    return meanings
 
 
 def find_meant(word: str, known: Collection[str]) -> str:
