@@ -240,6 +240,7 @@ def test_a_scheduler_without_workers_or_an_answer_is_refused(
     """Port 9 is the discard service, where nobody is."""
     cluster.scale(0)
     monkeypatch.setattr(pools, "PATIENCE_S", 0.5 if address else 2)
+    monkeypatch.setattr(pools, "FIRST_WORKER_S", 2)
     done = leadersim("run", toy, "--seeds", "9", "--scheduler", address or cluster.file)
 
     assert (done.returncode, done.stdout) == (2, "")

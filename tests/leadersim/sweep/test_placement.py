@@ -13,7 +13,6 @@ import pytest
 
 import leadersim
 from analysis.render import Answer
-from leadersim._fuzz import fuzzer
 from leadersim._sweep import planning, pools
 from leadersim._sweep.placement import Placement, choose_placement
 from leadersim._sweep.user_code import UserCode
@@ -166,21 +165,19 @@ def test_the_command_line_may_use_all_cores() -> None:
         assert choose_placement(UserCode.of(LEASE), None, None) is Placement.ANYWHERE
 
 
-def test_a_built_in_protocol_is_fuzzed_on_all_cores_except_under_xdist(
-    monkeypatch: pytest.MonkeyPatch,
-) -> None:
-    asked = []
-
-    def note_jobs(scheduler: None, jobs: int | None, **_: object) -> pools.Pool:
-        asked.append(jobs)
-        return pools.Pool()
-
-    monkeypatch.setattr(fuzzer, "pool_for", note_jobs)
-    assert leadersim.fuzz("bully", cases=1).counterexample is None
+def test_the_default_pool_has_all_cores_except_under_xdist(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(pools, "cores", lambda: 3)
+    with pools.pool_for(None, None) as default, pools.pool_for(None, 2) as chosen:
+        assert (default.workers, chosen.workers) == (1, 2)
     monkeypatch.delenv("PYTEST_XDIST_WORKER")
-    assert leadersim.fuzz("bully", cases=1).counterexample is None
+    with pools.pool_for(None, None) as default:
+        assert default.workers == 3
 
-    assert asked == [1, None]
+
+def test_the_cores_are_limited_by_the_quota_of_a_container(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr("loky.backend.context._cpu_count_cgroup", lambda of_machine: 1)
+
+    assert pools.cores() == 1
 
 
 def test_what_a_patched_protocol_did_is_forgotten_after_the_call() -> None:
