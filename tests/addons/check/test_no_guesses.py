@@ -103,6 +103,10 @@ def test_a_file_that_is_not_parsed_is_not_used(name: str, text: str) -> None:
     assert found.elections[0].values["raft_multiplier"] == 1
 
 
+def test_the_one_file_of_vault_may_have_any_suffix() -> None:
+    assert summary(parse({"vault.d/server.conf": 'storage "raft" {}'}, "members=3")) == ["vault 3 (5)"]
+
+
 # Vault on Consul --------------------------------------------------------------------------------
 
 

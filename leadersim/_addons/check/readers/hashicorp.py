@@ -76,13 +76,13 @@ _CLIENT = "this agent is not a server; pass the configuration of a server"
 
 def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
     """Yield a draft for each server's configuration."""
-    files = [document for document in documents if _is_parsed(document) and not is_skipped(document)]
+    files = [document for document in documents if _is_parsed(document)]
     files.sort(key=lambda document: document.name)  # the order in which an agent merges those of a folder
     drafts = [draft for document in files for draft in _read_vault(document)]
     loose = []
     for folder, own in group_by(files, lambda document: document.folder).items():
         if folder.suffix == ".d":
-            drafts += _read_folder(own)
+            drafts += _read_folder([file for file in own if not is_skipped(file)])
         else:
             loose += own
     loose.sort(key=lambda document: document.name)
@@ -131,7 +131,7 @@ def _account_for_folder(draft: Draft, documents: list[ConfigDocument]) -> None:
     for path in entries(folder) if folder.suffix == ".d" else named:
         if path.suffix not in (".hcl", ".json"):
             continue
-        if path in named:
+        if path in named and not is_skipped(named[path]):
             named[path].used = True
         else:
             draft.refuse(
