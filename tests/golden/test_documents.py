@@ -199,7 +199,7 @@ def shell_steps(page: Path) -> list[str]:
 BEFORE = {
     # What a page assumes that its reader has.
     "check": "kubectl() { cat manager.yaml; }",
-    "ci": "GITHUB_STEP_SUMMARY=out.md; for name in before after; do mkdir $name; cp *.yaml $name; done",
+    "ci": "GITHUB_STEP_SUMMARY=out.md; for name in before after; do mkdir $name; cp *.yaml $name; done\n",
     "cluster": """
         echo 'from protocols.classic.bully import SPEC' > mine.py
         echo '{duration: 1h, protocol: kubernetes, faults: [{rate: 5/h, pause: n1, for: 1s}]}' > my.yaml
