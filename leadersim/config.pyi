@@ -649,7 +649,7 @@ class Liveness(_Liveness):
             steady: after the deadline, how long the same leader must lead without interruption
             crash: nodes to keep down while the others must recover, such as minority
             isolate: nodes to keep isolated while the others must recover, such as leader
-            deaf: nodes to keep from hearing the others, which must recover; they can still send
+            deaf: nodes that can send but not hear while the others must recover; Raft needs pre_vote and check_quorum for this test
             each_must_lead: kill each contender once it leads, and require that all have led by the deadline; the run then ends
         """
 

@@ -45,6 +45,7 @@ from sim.rng.sampling import quantiles
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
 from sim.syntax.quantities import write_duration
+from sim.syntax.selectors import WORDS
 from sim.trace.records import BoundMeasured, MembersChanged
 from sim.trace.wording import join_words
 from sim.workloads.registry import keeps_log
@@ -577,12 +578,20 @@ def _keep_quorum(scenario: Scenario, changes: Sequence[MembersChanged]) -> Itera
     if len(voter_counts) > 1:  # the quorum may have been lost because a server had lost its vote
         safeguards = {f"protocol.{field.name}" for field in fields_of_kind(parameters, "safeguard")}
         yield from (each for each in _changes(scenario) if safeguards.issuperset(each.paths))
+    if any(map(_spares_new_nodes, scenario.faults)):
+        return  # a further node would only seem to help
     name = "servers" if hasattr(parameters, "servers") else "nodes"
     size = getattr(parameters, name)
     if size % 2:  # only the next odd size tolerates one more failure
         yield Mitigation((f"protocol.{name}={size + 2}",), "two more machines")
     else:
         yield Mitigation((f"protocol.{name}={size + 1}",), "one more machine")
+
+
+def _spares_new_nodes(fault: Fault) -> bool:
+    """Return whether a fault separates listed nodes or regions, so that any other keeps all its links."""
+    parts = {part for selector in fault.selectors for part in selector.parts}
+    return fault.category == "partition" and len(fault.selectors) > 1 and parts.isdisjoint(WORDS)
 
 
 def _add_leader_lease(scenario: Scenario) -> Iterator[Mitigation]:

@@ -70,7 +70,8 @@ class Liveness(Model):
     )
     deaf: TriggerTargets | None = Field(
         None,
-        description="nodes to keep from hearing the others, which must recover; they can still send",
+        description="nodes that can send but not hear while the others must recover; Raft needs pre_vote and "
+        "check_quorum for this test",
     )
     each_must_lead: bool = Field(
         False,

@@ -158,6 +158,13 @@ def test_a_lost_quorum_is_answered_with_the_next_odd_size(nodes: int, advice: st
     assert settings(list(likely_mitigations(run(scenario), scenario)))[-1] == advice
 
 
+def test_no_node_is_added_that_would_escape_the_partition() -> None:
+    faults = [{"at": "1s", "partition": [["n1", "n2"], ["n3", "n4"]]}]
+    scenario = from_dict({"duration": "3s", "protocol": {"name": "raft", "nodes": 4}, "faults": faults})
+
+    assert "protocol.nodes=5" not in settings(list(likely_mitigations(run(scenario), scenario)))
+
+
 def test_a_pause_is_tolerated_as_far_as_the_lease_has_room() -> None:
     assert "protocol.pause_bound=12s" in settings(mitigations(paused_scenario(name="lock-server")))
     # A lease of 15 s that is renewed after 5 s has room for less than 10 s.
