@@ -46,6 +46,7 @@ def edit(folder: Path, **values: Any) -> None:
     description = json.loads((folder / "sweep.json").read_text())
     description["configurations"][0]["values"] |= values
     (folder / "sweep.json").write_text(json.dumps(description))
+    (folder / "checks.json").unlink(missing_ok=True)  # its checksum would expose the edit
 
 
 @pytest.mark.slow
@@ -132,6 +133,7 @@ def test_an_interrupted_comparison_does_not_pass(tmp_path: Path) -> None:
     leadersim.compare(SCENARIO, ["bully", "raft"], seeds=2, out=tmp_path, jobs=1)
     for part in (tmp_path / "runs").glob("0001-*"):
         part.unlink()
+    (tmp_path / "checks.json").unlink()
 
     assert "NOT FINISHED  Only 2 of 4 planned runs" in str(read(tmp_path))
     assert isinstance(read(tmp_path)._summary, Summary)

@@ -196,6 +196,7 @@ def test_a_saved_sweep_that_lacks_runs_does_not_pass(vary: dict[str, list[int]])
     assert leadersim.sweep(RAFT, seeds=2, vary=vary, jobs=1, out="out").ok
     description = json.loads(Path("out/sweep.json").read_text())
     Path("out/sweep.json").write_text(json.dumps(description | {"planned": 9}))
+    Path("out/checks.json").unlink()  # only a finished sweep has it
 
     assert leadersim.read("out").status == "inconclusive"
 

@@ -127,6 +127,7 @@ def test_a_saved_result_cannot_add_trust_to_a_command(file: str) -> None:
     for described in saved.get("configurations", [saved]):
         described["replay"]["trust"] = True
     path.write_text(json.dumps(saved))
+    Path("out/checks.json").unlink(missing_ok=True)  # its checksum would expose the edit
 
     shown = json.dumps(read("out").as_dict())
 
