@@ -134,7 +134,7 @@ def check_decimal_marks(table: Table, cells: Iterable[Cell]) -> None:
     """Refuse values in which a comma or a point may separate thousands.
 
     `1,234` is 1.234 beside `0,5`, and is otherwise ambiguous. So is `1.234` in a file with semicolons, which
-    spreadsheets write in the countries that use a decimal comma.
+    spreadsheets write in the countries that use a decimal comma, and in a single column beside `980`.
     """
     numbers = [cell for cell in cells if _NUMBER.fullmatch(cell.text)]
     with_comma = [cell for cell in numbers if "," in cell.text]
@@ -144,7 +144,8 @@ def check_decimal_marks(table: Table, cells: Iterable[Cell]) -> None:
             f"{table.path}: line {with_comma[0].line} has a number with a comma, and line "
             f"{with_point[0].line} one with a point; write all numbers like 1234.5"
         )
-    doubtful = with_comma or (with_point if table.separator == ";" else [])
+    is_beside_integers = len(table.rows[0].texts) == 1 and len(with_point) < len(numbers)
+    doubtful = with_comma or (with_point if table.separator == ";" or is_beside_integers else [])
     if doubtful and all(_THOUSANDS.fullmatch(cell.text) for cell in doubtful):
         line, text = doubtful[0]
         whole, fraction = re.split("[.,]", text)

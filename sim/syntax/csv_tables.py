@@ -9,6 +9,7 @@ from __future__ import annotations
 
 import re
 from collections.abc import Callable, Mapping
+from math import isclose
 from pathlib import Path
 from typing import NamedTuple
 
@@ -34,7 +35,7 @@ _UNIT_NAMES = {
     "d": ("day", "days"),
     "%": ("percent",),
 }
-_SUMMARY = re.compile(r"((grand |sub)?totals?|sum|average|mean):?", re.IGNORECASE)
+_SUMMARY = re.compile(r"((grand |sub)?totals?|sum|average|mean|all):?", re.IGNORECASE)
 _CHOICES_MAX = 12
 
 
@@ -52,14 +53,21 @@ def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: st
     columns = dict(enumerate(header))
     index = _choose_column(table, columns, units, name, "set `column:` to one of")
     size = _choose_size(path, header[index], _find_units(columns, units).get(index), unit, units)
-    if body and any(map(_SUMMARY.fullmatch, body[-1].texts)):
-        raise ValueError(f"{path}, line {body[-1].line}: found a total or an average; remove this row")
     cells = [row.cell(index) for row in body]
     check_decimal_marks(table, cells)
     values = [read_number(path, cell, size) for cell in cells if not cell.is_missing]
     if not values:
         raise ValueError(f"{path} has no values")
+    if _is_summary(body[-1], values):
+        raise ValueError(f"{path}, line {body[-1].line}: found a total or an average; remove this row")
     return tuple(sorted(values))
+
+
+def _is_summary(last: Row, values: list[int]) -> bool:
+    """Return whether the last row is called a total, or has a label in any language and the others' sum."""
+    labels = [text for text in last.texts if text and not is_number(text)]
+    is_sum = len(values) > 3 and values[-1] > 0 and isclose(sum(values[:-1]), values[-1], rel_tol=1e-6)
+    return any(is_sum or _SUMMARY.fullmatch(label) for label in labels)
 
 
 def _split_header(table: Table, is_named: bool) -> tuple[list[str], list[Row]]:

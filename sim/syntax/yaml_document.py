@@ -120,6 +120,9 @@ def parse_value(text: str, document: Document, path: Path = ()) -> object:
     match = _UNPRINTABLE.search(text, 1 if text.startswith("\ufeff") else 0)
     if match:
         raise _make_error(document.name, text[: match.start()], _describe_character(match), dotted)
+    if match := re.search("(?<=\n)\xa0", text):  # as copied from a web page
+        message = "found a non-breaking space (U+00A0), expected spaces for indentation"
+        raise _make_error(document.name, text[: match.start()], message, dotted)
     earlier = len(document.problems)
     try:
         events = _expand_aliases(yaml.parse(text, Loader=_Loader), SIZE_MAX - len(text))

@@ -44,6 +44,27 @@ def manager(args: str = "", more: str = "") -> str:
     return text.replace("image: a", "image: registry.k8s.io/kube-controller-manager:v1.36.0")
 
 
+@pytest.mark.parametrize("flag", ["\u2013leader-elect-renew-deadline=14s", "\u201c--v=2\u201d"])
+def test_a_flag_from_a_word_processor_is_not_skipped(flag: str) -> None:
+    (election,) = parse({"a.yaml": manager(flag)}).elections
+
+    assert election.status == "unresolved"
+
+
+@pytest.mark.parametrize(
+    ("name", "text", "cause"),
+    [
+        ("etcd.yml", "name: a\nelection-timeout:\xa01000\n" + ETCD, "non-breaking space"),
+        ("etcd.yml", ETCD + "log:\n\tlevel: info\n", "a tab"),
+        ("consul.hcl", "server = true\nperformance {\n\xa0 raft_multiplier = 1\n}\n", "non-breaking space"),
+    ],
+)
+def test_a_blank_that_breaks_the_syntax_is_named(name: str, text: str, cause: str, run_check: Run) -> None:
+    write({name: text})
+
+    assert cause in " ".join(" ".join(map(str, run_check(name, "--findings-only"))).split())
+
+
 # Folders ----------------------------------------------------------------------------------------
 
 

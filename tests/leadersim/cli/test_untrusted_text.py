@@ -223,6 +223,7 @@ def test_a_saved_result_chooses_only_the_scenario_of_its_replay_command(file: st
 
     owner["replay"] |= {"source": "-o;x", "overrides": ["$(y)"], "program": "rm"}
     (tmp_path / file).write_text(json.dumps(saved))
+    (tmp_path / "checks.json").unlink(missing_ok=True)  # its checksum would expose the edit
     summary = read(tmp_path)._summary
     assert isinstance(summary, Summary)
     assert summary.replay(1) == "leadersim run './-o;x' --seed 1 --set '$(y)'"

@@ -68,3 +68,10 @@ def test_lanes_are_aligned_for_names_in_any_script(tmp_path: Path) -> None:
 def test_a_name_has_no_symbols(name: str) -> None:
     with pytest.raises(ScenarioError, match="expected a name"):
         leadersim.load({"duration": "1s", "protocol": "raft", "names": {"n1": name}})
+
+
+def test_indentation_copied_from_a_web_page_is_named(tmp_path: Path) -> None:
+    (tmp_path / "x.yaml").write_text("duration: 1s\nprotocol:\n\xa0 name: raft\n", "utf-8")
+
+    with pytest.raises(ScenarioError, match="3:1: found a non-breaking space"):
+        load(tmp_path / "x.yaml")

@@ -36,6 +36,7 @@ _TEMPLATE = re.compile(r"(?m)^\$|^[^#\n]*(\{\{(?! *Get)|\{%|<%|%\{~? *(if|for) )
 _SCRIPT = re.compile(r"(?m)\A#!|^(ExecStart=|FROM |[ \t]*(sudo )?(cat|tee|echo|printf|sed) )")
 _VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
 _YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|(\{\s*)?["']?[\w./-]+["']?:(\s|$)""")
+_BLANKS = {"\xa0": "a non-breaking space (U+00A0)", "\t": "a tab"}
 _ZOOKEEPER_SERVER = re.compile(r"server\.\d+\s*[:=]")
 _HCL = re.compile(
     r'^[ \t]*"?((storage|ha_storage|backend) +"?\w+"?\s*\{'
@@ -303,8 +304,18 @@ def _build_yaml(document: ConfigDocument) -> ConfigNode:
         roots = [build(event, 0) for event in events if isinstance(event, yaml.NodeEvent)]
     except yaml.YAMLError as error:
         index = getattr(getattr(error, "problem_mark", None), "line", 0)
+        _refuse_blanks(document, "\xa0", "\t")
         raise Unreadable(document.at(index), "this is not valid YAML or JSON; correct this line") from None
     return roots[0] if roots else ConfigNode()
+
+
+def _refuse_blanks(document: ConfigDocument, *blanks: str) -> None:
+    """Name the first of these characters where the syntax needs a space, since an editor does not show it."""
+    for index, line in enumerate(document.lines):
+        for blank in blanks:
+            if re.match(rf"[ -]*([\w.-]+ ?[:=]?)?{blank}", line):
+                reason = f"this line has {_BLANKS[blank]}; replace it with a space"
+                raise Unreadable(document.at(index), reason) from None
 
 
 def _read_scalar(event: yaml.ScalarEvent) -> str:
@@ -355,6 +366,7 @@ def _build_hcl(document: ConfigDocument) -> ConfigNode:
         for key in tokens:
             _add_hcl_attribute(root, key, tokens, document)
     except (ValueError, StopIteration, IndexError, RecursionError):
+        _refuse_blanks(document, "\xa0")
         fix = "replace its variables" if "${" in "".join(document.lines) else "correct this line"
         line = lexer.lex.lineno if lexer.lex.lineno < len(document.lines) else line  # not past the end
         raise Unreadable(document.at(line - 1), f"this is not valid HCL; {fix}") from None

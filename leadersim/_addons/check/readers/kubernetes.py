@@ -153,6 +153,9 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
         is_flag = name not in container.expanded
         text = container.expand(identity.text) if is_flag else container.expanded[name]
         draft.identities[name] = identity.with_text(text)
+    for word in container.mistyped:
+        reason = "this argument has a typographic dash or quote, so it is no flag; type it again in ASCII"
+        draft.refuse("unresolved", reason, word.location)
     _read_http2(draft, container)
     gates = find_gates(container)
     _read_release_gate(draft, program, gates)

@@ -25,6 +25,7 @@ VARIABLE = '{{name: {name}, value: "{value}"}}'
 """The syntax of an environment variable in a manifest."""
 
 _SWITCH = re.compile(r"-+((enable|disable)-.*|.*(elect|election)|debug)")
+_TYPOGRAPHIC_FLAG = re.compile(r"-?[\u2010-\u2015\u2212]+-?\w|[\u2018-\u201f]-")
 _SCRIPT = re.compile(r"(^|/)((ba|a|da|z)?sh|env)$|\.sh$")
 _LEASE_SETTING = re.compile(
     r"(?i)leader.?elect(ion)?(config)?[\"']?[:=]|--[a-z-]{0,20}leader.?elect"
@@ -50,6 +51,7 @@ class Container:
         variables: Its environment by name, without what `envFrom` adds.
         expanded: The values of `variables` after `expand`.
         is_literal: Whether the program gets exactly these flags. A script or a variable can add others.
+        mistyped: Its arguments that look like flags, but begin with a dash or a quote from a word processor.
     """
 
     name: str
@@ -60,6 +62,7 @@ class Container:
     variables: dict[str, ConfigEntry] = field(default_factory=dict)
     expanded: dict[str, str] = field(default_factory=dict)
     is_literal: bool = True
+    mistyped: list[ConfigNode] = field(default_factory=list)
 
     @property
     def image(self) -> str:
@@ -177,6 +180,8 @@ def _read_command(container: Container) -> None:
         hides_flags = name == "--" or re.search(r"\s--", word.text) or _SCRIPT.search(name)
         if hides_flags or "$" in name:
             container.is_literal = False
+        elif _TYPOGRAPHIC_FLAG.match(name):
+            container.mistyped.append(word)
         elif name.startswith("-"):
             written = word.with_text(value if equals else following.text)
             container.flags.append(ConfigEntry(name, written, is_bare=not equals))
