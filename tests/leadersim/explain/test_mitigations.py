@@ -134,7 +134,8 @@ def test_only_what_the_product_lets_its_operators_set_is_offered(
 
 @pytest.mark.parametrize(("name", "preset"), PRESETS)
 def test_a_preset_fixes_only_parameters_that_exist(name: str, preset: str) -> None:
-    protocol = paused_scenario(workload=False, name=name, **({"preset": preset} if preset else {})).protocol
+    block: dict[str, Any] = {"name": name} | ({"preset": preset} if preset else {})
+    protocol = paused_scenario(workload=False, **block).protocol
 
     assert {*protocol.fixed} <= asdict(protocol.parameters).keys()
 
