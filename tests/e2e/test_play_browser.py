@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import ast
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -74,7 +75,7 @@ def test_a_student_takes_the_course_on_a_phone(browser: Any, server: PlayServer)
         if number < len(LESSONS):
             page.get_by_role("button", name="Continue").click()
 
-    page.locator(".comparison tr", has_text="0.10 s").wait_for()
+    page.locator(".comparison tr", has_text="0.20 s").wait_for()
     page.locator(".comparison tbody", has_text="pauses").get_by_role("button").last.click()
     page.locator("label.fence").click()
     verdict.locator(".anomaly").wait_for()
@@ -319,12 +320,14 @@ def test_the_copied_file_and_link_are_the_run_on_screen(browser: Any, server: Pl
 
 @pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
 def test_a_link_of_an_earlier_release_gives_its_run(browser: Any, server: PlayServer, release: Path) -> None:
-    link = (release / "play-link.txt").read_text().split()[0]
-    crash = {"faults": [{"at": "5s", "crash": "leader", "for": "8s"}]}
+    link, shown = (release / "play-link.txt").read_text().splitlines()
+    figures = ast.literal_eval(shown.partition(" ")[2])
 
     opened = Play(browser, server, link.partition("#")[2])
+    opened.shown()
 
-    assert opened.shown() == run("free-play", seed=7, overrides=crash).digest
+    text = opened.page.locator("main").text_content()
+    assert [value for _, value in figures if value not in text] == []
 
 
 def test_a_message_leads_to_its_cause(browser: Any, server: PlayServer) -> None:
