@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-import ast
+import re
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
@@ -321,13 +321,14 @@ def test_the_copied_file_and_link_are_the_run_on_screen(browser: Any, server: Pl
 @pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)
 def test_a_link_of_an_earlier_release_gives_its_run(browser: Any, server: PlayServer, release: Path) -> None:
     link, shown = (release / "play-link.txt").read_text().splitlines()
-    figures = ast.literal_eval(shown.partition(" ")[2])
+    figures = re.findall(r"\d+\.\d+(?: s|%)", shown)
 
     opened = Play(browser, server, link.partition("#")[2])
     opened.shown()
 
     text = opened.page.locator("main").text_content()
-    assert [value for _, value in figures if value not in text] == []
+    assert figures
+    assert [figure for figure in figures if figure not in text] == []
 
 
 def test_a_message_leads_to_its_cause(browser: Any, server: PlayServer) -> None:

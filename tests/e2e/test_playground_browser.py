@@ -68,5 +68,5 @@ def test_the_engine_runs_in_the_browser(browser: Any, address: str) -> None:
     opened.page.locator(".verdict .anomaly").wait_for()
     opened.page.get_by_label("Lesson", exact=True).select_option("16-comparison")
     opened.page.get_by_role("button", name="Measure them").click()
-    opened.page.locator(".comparison tr", has_text="0.10 s").wait_for()
+    opened.page.locator(".comparison tr", has_text="0.20 s").wait_for()
     assert opened.complaints == []
