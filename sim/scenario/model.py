@@ -20,7 +20,12 @@ from sim.scenario.components import Protocol, Workload
 from sim.scenario.expectations import Expect, Preconditions, build_expect_schema
 from sim.scenario.hardware import Clocks, Disk, Nodes
 from sim.scenario.names import GivenNames, Machines
-from sim.scenario.notices import list_network_notices, list_timer_notices, list_workload_notices
+from sim.scenario.notices import (
+    list_deafness_notices,
+    list_network_notices,
+    list_timer_notices,
+    list_workload_notices,
+)
 from sim.syntax.base import SHARED, Context, Duration, Model, PositiveDuration, RateBound
 from sim.syntax.distributions import write_sample
 from sim.syntax.links import Network
@@ -405,7 +410,9 @@ class Scenario(Model):
         timers = list_timer_notices(self.protocol, self._as_written()["protocol"])
         combined = list_workload_notices(self.protocol, self.workload, self.faults)
         links = list_network_notices(self.network, self.faults)
-        return tuple(dict.fromkeys((*spec.notices(parameters), *timers, *combined, *links, *self._notices)))
+        deafness = list_deafness_notices(self.protocol) if self.liveness and self.liveness.deaf else ()
+        notices = (*spec.notices(parameters), *timers, *combined, *links, *deafness, *self._notices)
+        return tuple(dict.fromkeys(notices))
 
     @property
     def written(self) -> dict[str, Any]:

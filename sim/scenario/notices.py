@@ -72,6 +72,15 @@ def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -
             )
 
 
+def list_deafness_notices(protocol: ProtocolBlock) -> Iterator[str]:
+    """Yield why `liveness.deaf` cannot be checked with these settings, if it cannot."""
+    if not protocol.spec.quorum_rules(protocol.parameters).withstands_deaf_minority:
+        yield (
+            "liveness is not checked, because these settings promise no leader beside deaf nodes; Raft "
+            "promises one with both pre_vote and check_quorum"
+        )
+
+
 def list_workload_notices(
     protocol: ProtocolBlock, workload: WorkloadBlock | None, faults: tuple[Fault, ...]
 ) -> Iterator[str]:

@@ -29,6 +29,7 @@ def test_one_option_alone_promises_nothing_and_so_does_not_pass(option: str) -> 
 
     assert result.status == "inconclusive"
     assert "liveness-not-checked" in [finding.code for finding in result.findings]
+    assert "both pre_vote and check_quorum" in " ".join(str(result).split())
 
 
 @pytest.mark.parametrize("name", ["lease", "zookeeper", "etcd", "bully"])

@@ -64,8 +64,9 @@ def _read_server(draft: Draft, files: dict[ConfigDocument, Properties]) -> Draft
     if path and not dynamic:
         reason = f"the servers are listed in {printable(path.text)}, which was not passed"
         draft.require(["members"], reason, path.location)
-    if any(node.text.endswith("\\") for node in properties.values()):
-        draft.refuse("unresolved", "continued lines are not read; write one property on each line")
+    if continued := [node for node in properties.values() if node.text.endswith("\\")]:
+        reason = "a backslash at the end continues a line, which is not read; write one property on each line"
+        draft.refuse("unresolved", reason, continued[0].location)
     if any(re.match(r"(group|weight)\.", key) for key in properties):
         draft.refuse("unsupported", "quorums of groups or weights are not simulated; only majorities are")
     if oracle := properties.get("oraclePath"):
