@@ -121,6 +121,7 @@ def test_json_and_files_agree(toy: Path, tmp_path: Path) -> None:
     written = json.loads((out / "result.json").read_text())
     assert set(written) - set(printed) == {
         "drawn", "expect", "leadersim", "level", "notices", "preconditions", "replay", "sums", "values",
+        "rows", "version",
     }  # fmt: skip
     assert printed == {name: written[name] for name in printed}
     assert printed["digest"] == json.loads(leadersim("run", toy, "--json", "--seed", "3").stdout)["digest"]

@@ -211,7 +211,7 @@ def test_directory_of_another_sweep_is_not_resumed(toy: Path, tmp_path: Path) ->
     """Rows of other arguments, another scenario text or other code never stand in one table."""
     out = tmp_path / "out"
     assert leadersim("run", toy, "--seeds", "3", "--out", out).returncode == 0
-    other_seeds = leadersim("run", toy, "--seeds", "4", "--out", out, "--resume")
+    other_seeds = leadersim("run", toy, "--seeds", "1..3", "--out", out, "--resume")
     toy.write_text(TOY.replace("500ms", "600ms"))
     other_text = leadersim("run", toy, "--seeds", "3", "--out", out, "--resume")
     toy.write_text(TOY)
@@ -220,7 +220,7 @@ def test_directory_of_another_sweep_is_not_resumed(toy: Path, tmp_path: Path) ->
     other_code = leadersim("run", toy, "--seeds", "3", "--out", out, "--resume")
 
     assert other_seeds.returncode == 2
-    assert "seeds = 0..2, but now has seeds = 0..3" in other_seeds.stderr
+    assert "seeds = 0..2, but now has seeds = 1..3" in other_seeds.stderr
     assert other_text.returncode == 2
     assert "the text of the scenario toy has changed" in other_text.stderr
     assert other_code.returncode == 2

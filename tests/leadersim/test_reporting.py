@@ -59,12 +59,13 @@ def edit(folder: Path, **values: Any) -> None:
     ],
 )
 def test_a_directory_has_the_summary_that_was_printed(
-    command: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str]
+    command: list[str], tmp_path: Path, capsys: pytest.CaptureFixture[str], monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The summary includes the expectation on a percentile."""
+    monkeypatch.chdir(tmp_path)  # an absolute path would not be saved
     (tmp_path / "a.yaml").write_text(leadersim.load(SCENARIO).to_yaml())
     options = ["--seeds", "5", "--jobs", "1", "--json", "--out", str(tmp_path / "out")]
-    status([*command, str(tmp_path / "a.yaml"), *options])
+    status([*command, "a.yaml", *options])
     printed, summary = json.loads(capsys.readouterr().out), read(tmp_path / "out")._summary
     expected = printed["configurations"][0] if command == ["run"] else printed
 

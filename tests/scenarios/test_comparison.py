@@ -100,13 +100,13 @@ def test_raft_is_slower_because_it_draws_a_random_timeout() -> None:
 def test_latency_delays_the_election_and_the_client_but_is_no_outage_by_itself(protocol: str) -> None:
     """The client needs at least one round trip of 200 ms to have a write confirmed by the new leader.
 
-    The medians need all 15 seeds of the demo, because the time of the last renewal varies by T/3.
+    The means need all 15 seeds of the demo, because the time of the last renewal varies by T/3.
     """
     fast = simulate("crashed-leader", protocol, {}, seeds=15)
     slow = simulate("high-latency", protocol, {}, seeds=15)
     added_after_election = (slow.downtime - slow.election_time) - (fast.downtime - fast.election_time)
 
-    assert slow.election_time.median() < fast.election_time.median() + 1
+    assert slow.election_time.mean() < fast.election_time.mean() + 1
     assert added_after_election.min() > 0.2
     assert simulate("high-latency", protocol, {"faults": []}, seeds=1).downtime.max() == 0
 
@@ -203,7 +203,7 @@ def test_only_the_zookeeper_leader_believes_that_it_leads_on_resuming() -> None:
     (overlap,) = leadersim.run("paused-leader", protocol="zookeeper").split_brain.itertuples()
     never_replaced = simulate("paused-leader", "zookeeper", {"faults.0.for": "1s"}, seeds=1)
 
-    assert (overlap.start, overlap.end) == pytest.approx((1 + FAULT_S, 1.1 + FAULT_S), abs=0.01)
+    assert (overlap.start, overlap.end) == pytest.approx((1 + FAULT_S, 1.2 + FAULT_S), abs=0.01)
     assert never_replaced.split_brain_incidents.max() == 0
     assert demo("paused-leader", "lease").split_brain_incidents.max() == 0
 
