@@ -134,7 +134,8 @@ class Preset:
         summary: A one-line description.
         settings: The settings, by parameter name.
         release: The release that it models, such as "Acme 1.0.3". The result of a run names it.
-        fixed: The parameters that the product does not let operators change. `explain` never advises them.
+        fixed: The parameters that the product does not let operators change. `explain` never advises them,
+            `timeout` does not scale them, and a scenario that changes one gets a note.
 
     Example:
         >>> from leadersim.protocol import SECOND, Preset, Setting

@@ -33,11 +33,17 @@ def derives_timers(spec: ProtocolSpec) -> bool:
 
 
 def apply_timeout(
-    spec: ProtocolSpec, parameters: Any, timeout: object, stated: Container[str], preset: Mapping[str, object]
+    spec: ProtocolSpec,
+    parameters: Any,
+    timeout: object,
+    stated: Container[str],
+    preset: Mapping[str, object],
+    fixed: Container[str],
 ) -> Any:
     """Return the parameters with the timers that a timeout implies, apart from those that are `stated`.
 
     A stated main timer takes the place of the timeout, since the other timers must suit the one in effect.
+    Timers that are `fixed` in the product do not follow the main one.
 
     Raises:
         RefusedValue: The protocol cannot have this timeout.
@@ -55,7 +61,11 @@ def apply_timeout(
         if is_replaced:  # the protocol's own checks judge the stated value
             return parameters
         raise RefusedValue(f"{spec.name} {error}") from None
-    derived = {name: value for name, value in timers.items() if name not in stated}
+    derived = {
+        name: value
+        for name, value in timers.items()
+        if name not in stated and (name not in fixed or (main is not None and name == main.name))
+    }
     for timer in timer_fields(parameters):
         value = derived.get(timer.name)
         lowest = value[0] if isinstance(value, tuple) else value

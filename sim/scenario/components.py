@@ -85,7 +85,7 @@ class ProtocolBlock(Component):
     @property
     def fixed(self) -> tuple[str, ...]:
         """The parameters that the preset's product does not let its operators change."""
-        return next((preset.fixed for preset in self.spec.presets if preset.name == self.preset), ())
+        return _list_fixed(self.spec, self.preset)
 
 
 class WorkloadBlock(Component):
@@ -220,7 +220,8 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
         with collect_errors() as at, at("timeout"):
             timeout = options["timeout"]
             _reject_timeout_range(parameters, timeout)
-            parameters = apply_timeout(spec, parameters, timeout, parameter_values, preset_values)
+            fixed = _list_fixed(spec, options.get("preset"))
+            parameters = apply_timeout(spec, parameters, timeout, parameter_values, preset_values, fixed)
 
     raise_all(_find_ignored_settings(parameters, parameter_values))
     raise_all(_find_short_intervals(parameters, context.duration_ns or 0))
@@ -230,6 +231,10 @@ def _read_component(cls: type[Block], kind: Kind, written: object, context: Cont
         mistake = RefusedValue if "timeout" in options else Mistake
         raise_all(mistake(_mention_unsafe(rule)) for rule in broken)
     return cls(written["name"], parameters, unsafe, broken, options.get("preset", ""))
+
+
+def _list_fixed(spec: ProtocolSpec, preset_name: object) -> tuple[str, ...]:
+    return next((preset.fixed for preset in spec.presets if preset.name == preset_name), ())
 
 
 def _find_spec(kind: Kind, name: object, trust: Trust) -> Spec:
@@ -282,7 +287,8 @@ def _suggest_timeout(
         return
     name = stated[0].name
     try:
-        scaled = apply_timeout(spec, parameters, written[name], (), preset)
+        fixed = _list_fixed(spec, written.get("preset"))
+        scaled = apply_timeout(spec, parameters, written[name], (), preset, fixed)
     except ValueError:
         return
     if getattr(scaled, name) == getattr(parameters, name) and not any(spec.check(scaled)):

@@ -23,6 +23,7 @@ from sim.scenario.names import GivenNames, Machines
 from sim.scenario.notices import (
     list_deafness_notices,
     list_network_notices,
+    list_preset_notices,
     list_timer_notices,
     list_workload_notices,
 )
@@ -411,8 +412,8 @@ class Scenario(Model):
         combined = list_workload_notices(self.protocol, self.workload, self.faults)
         links = list_network_notices(self.network, self.faults)
         deafness = list_deafness_notices(self.protocol) if self.liveness and self.liveness.deaf else ()
-        notices = (*spec.notices(parameters), *timers, *combined, *links, *deafness, *self._notices)
-        return tuple(dict.fromkeys(notices))
+        own = (*spec.notices(parameters), *list_preset_notices(self.protocol))
+        return tuple(dict.fromkeys((*own, *timers, *combined, *links, *deafness, *self._notices)))
 
     @property
     def written(self) -> dict[str, Any]:

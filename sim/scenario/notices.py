@@ -56,7 +56,8 @@ def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -
 
     if "timeout" in written and derives_timers(protocol.spec):
         source = shown[main.name] if main.name in written else f"the timeout of {written['timeout']}"
-        if derived := [text for name, text in shown.items() if name not in written]:
+        kept = {*written, *protocol.fixed} - ({main.name} - written.keys())
+        if derived := [text for name, text in shown.items() if name not in kept]:
             yield Remark(f"{source} gives {join_words(derived)}")
         if main.name in written and read_timeout_ns(parameters) != duration(written["timeout"]):
             yield f"the setting {shown[main.name]} takes precedence over the timeout of {written['timeout']}"
@@ -70,6 +71,19 @@ def list_timer_notices(protocol: ProtocolBlock, written: Mapping[str, object]) -
                 f"{join_words(stated)} apply only to the servers; to simulate the servers' own election, "
                 f"write `name: {cluster}`"
             )
+
+
+def list_preset_notices(protocol: ProtocolBlock) -> Iterator[str]:
+    """Yield the settings that differ from the preset, although its product cannot change them."""
+    for preset in protocol.spec.presets:
+        if preset.name != protocol.preset:
+            continue
+        real = preset.values()
+        for field in fields(protocol.parameters):
+            value = real.get(field.name, field.default)
+            if field.name in preset.fixed and getattr(protocol.parameters, field.name) != value:
+                shown = write_flow_style(write_parameter(value, field.metadata["unit"]))
+                yield f"the real {preset.name} does not let you change {field.name}, which is {shown} there"
 
 
 def list_deafness_notices(protocol: ProtocolBlock) -> Iterator[str]:

@@ -154,3 +154,19 @@ def test_a_setting_of_another_shape_is_dropped_with_its_protocol() -> None:
 
     assert from_dict(values, protocol="etcd-cluster").dropped == ("election_timeout",)
     assert from_dict(values, protocol="etcd-cluster", overrides=again).dropped == ()
+
+
+def test_a_timeout_does_not_scale_what_the_product_cannot_change() -> None:
+    def load(**settings):
+        return from_dict(
+            {"duration": "80s", "protocol": {"name": "consul-lock", "timeout": "30s", **settings}}
+        )
+
+    vault = load(preset="vault")
+    assert vault.protocol.parameters.session_ttl == 30_000 * MS
+    assert vault.protocol.parameters.lock_delay == 15_000 * MS  # Consul's default, which Vault leaves alone
+    assert not any("lock_delay" in notice for notice in vault.notices)
+    assert load().protocol.parameters.lock_delay == 30_000 * MS
+
+    changed = load(preset="vault", lock_delay="1s")
+    assert "the real vault does not let you change lock_delay, which is 15s there" in changed.notices
