@@ -11,6 +11,7 @@ import re
 import shlex
 import sys
 from collections.abc import Iterable
+from functools import lru_cache
 
 from sim.escaping import escape
 
@@ -40,6 +41,7 @@ def path_argument(path: str | os.PathLike[str]) -> str:
     return text
 
 
+@lru_cache(maxsize=256)  # each result has a replay command, and only its seed changes
 def _quote_for_posix(argument: str) -> str:
     if argument.isprintable():
         return shlex.quote(argument)

@@ -162,6 +162,13 @@ class Connection:
         owner: For the program to attach its own data.
     """
 
+    # Without slots, CPython reads the attributes of an object that has so many of them more slowly.
+    __slots__ = (
+        "__dict__", "_acknowledged_at", "_answered_at", "_expected", "_fin_received", "_fin_sent",
+        "_has_probed", "_is_orphan", "_keep_alives", "_machine", "_number", "_out_of_order", "_owed",
+        "_retransmissions", "_rto", "_rtt", "_rtt_variation", "_stack", "_timeouts", "_transmitted",
+    )  # fmt: skip
+
     def __init__(self, program: Connections, peer: NodeId, id: int, opener: bool, service: str) -> None:
         self.program = program
         self.peer = peer

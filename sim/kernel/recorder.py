@@ -11,7 +11,7 @@ from __future__ import annotations
 import struct
 import zlib
 from collections import defaultdict
-from collections.abc import Callable, Iterable
+from collections.abc import Callable
 from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from hashlib import blake2b
@@ -20,6 +20,7 @@ from typing import Any, Literal
 
 from protocols.api import NOTES
 from sim.kernel.kernel import Kernel
+from sim.kernel.lazy_table import LazyTable
 from sim.trace.records import (
     FsyncCompleted,
     Narrated,
@@ -34,23 +35,22 @@ from sim.trace.records import (
 Level = Literal["off", "digest", "summary", "full"]
 LEVELS: tuple[Level, ...] = ("off", "digest", "summary", "full")
 Listener = Callable[..., None]
-Listeners = defaultdict[str, list[Listener]]
-
-_FLUSH = 8192
+Listeners = dict[str, list[Listener]]
 
 
 class Digest:
-    """An incremental BLAKE2b hash of 64-bit integers, identical on every machine."""
+    """An incremental BLAKE2b hash of 64-bit integers, identical on every machine.
+
+    Attributes:
+        add: Adds integers. They wait for the next `flush`, because large batches are hashed faster.
+        codecs: The result of `codec_of` for each class.
+    """
 
     def __init__(self) -> None:
         self._hash = blake2b(digest_size=16)
         self._buffer: list[int] = []
-
-    def add(self, numbers: Iterable[int]) -> None:
-        """Add integers. They are hashed in large batches, which gives the same result sooner."""
-        self._buffer.extend(numbers)
-        if len(self._buffer) > _FLUSH:
-            self.flush()
+        self.add = self._buffer.extend
+        self.codecs: dict[type, Codec] = LazyTable(codec_of)
 
     def flush(self) -> None:
         """Hash and empty the buffer."""
@@ -112,11 +112,13 @@ class Trace:
         self.kernel = kernel
         self.level = level
         self.digest = Digest() if digest and level != "off" else None
+        if self.digest is not None:
+            kernel.checks.append(self.digest.flush)
         self.events: list[Record] = []
         self.details: list[Record] | None = [] if level in ("summary", "full") else None
         self.listeners: Listeners = defaultdict(list)
         self.observer: Callable[[Record], None] | None = None  # called after each trace event
-        self._by_node: dict[str, Listeners] = {}
+        self._by_node = LazyTable(self._make_node_listeners)
 
     @property
     def now(self) -> int:
@@ -127,19 +129,19 @@ class Trace:
         """Call `listener(node, *values)` at every event of that kind, in order of subscription."""
         self.listeners[kind].append(listener)
         for listeners in self._by_node.values():
-            listeners[kind].append(listener)
+            if kind in listeners:
+                listeners[kind].append(listener)
 
     def of_node(self, node: str) -> Listeners:
         """Return one node's listeners. They include the global ones, and callers may add more."""
-        node_listeners = self._by_node.get(node)
-        if node_listeners is None:
-            copies = {kind: [*listeners] for kind, listeners in self.listeners.items()}
-            node_listeners = self._by_node[node] = defaultdict(list, copies)
-        return node_listeners
+        return self._by_node[node]
+
+    def _make_node_listeners(self, node: str) -> Listeners:
+        return LazyTable(lambda kind: self.listeners[kind].copy())
 
     def emit(self, kind: str, node: str, *values: object) -> None:
         """Call the listeners to `kind` with `node` and `values`."""
-        for listener in (self._by_node.get(node) or self.of_node(node))[kind]:
+        for listener in self._by_node[node][kind]:
             listener(node, *values)
 
     def announce(self, record: NodeEvent, *values: object) -> None:

@@ -1,4 +1,4 @@
-"""The latency and loss of a link, drawn in blocks.
+"""The delays of a link's messages. Their latency and loss are drawn in blocks.
 
 Latency and loss have separate streams ("link n1>n2 latency", "link n1>n2 loss"), so enabling loss changes no
 latency. A lost message is encoded as a latency of -1, so each message needs only one draw.
@@ -6,76 +6,74 @@ latency. A lost message is encoded as a latency of -1, so each message needs onl
 
 from __future__ import annotations
 
-from collections.abc import Callable, Sequence
-from itertools import permutations
+from collections.abc import Callable, Iterator, Sequence
+from itertools import chain, permutations
 
 import numpy as np
 import numpy.typing as npt
 
 from sim.network.spec import LinkSpec, Loss
 from sim.rng.sampling import Sampler, transform
-from sim.rng.streams import FIRST_BLOCK, Seed, Words, first_words, name_keys, words
+from sim.rng.streams import Seed, Words, first_words, name_keys, words
 
 Rows = npt.NDArray[np.int64]
-Block = list[int]
-"""Draws in reverse order, so that `pop()` returns the next one."""
+Block = Sequence[int]
+"""Draws in reverse order. A view of numpy's array makes an `int` only of those that are used."""
+Delays = Sequence[int]
+"""A delay for each copy of a message: one, two for a duplicate, or none for a loss."""
 
 LOST = -1
 _TWO_64 = 2.0**64
 
 
-class LatencyDraws:
-    """The latencies of a link's messages in order of sending, with LOST for lost ones.
+def draw_delays(spec: LinkSpec, seed: Seed, link: str, first: Block = ()) -> Iterator[Delays]:
+    """Return the delays of a link's messages, in order of sending.
 
+    Each effect has a random stream of its own, so switching one on does not change the others.
     `first` is the first block, if `FirstDraws` has computed it already.
     """
-
-    def __init__(self, spec: LinkSpec, seed: Seed, link: str, first: Block | None = None) -> None:
-        self._spec = spec
-        self._seed = seed
-        self._name = link
-        self._source: _Source | None = None  # made when first needed
-        self._block: Block = [] if first is None else first
-        self._fetched = len(self._block)
-
-    def draw(self) -> int:
-        """Return the next draw."""
-        if not self._block:
-            self._fetch_block()
-        return self._block.pop()
-
-    def _fetch_block(self) -> None:
-        if self._source is None:
-            self._source = _Source(self._spec, self._seed, self._name, self._fetched)
-        self._block = self._source.array().tolist()
-        self._fetched += len(self._block)
-
-    @property
-    def used(self) -> int:
-        """Number of draws taken, which is the number of messages sent."""
-        return self._fetched - len(self._block)
+    latencies = _draw_latencies(spec, seed, link, first)
+    if spec.reorder or spec.duplicate or spec.loss.fraction:
+        return _disturb(latencies, spec, seed, link)
+    return zip(latencies)
 
 
-class _Source:
-    """The random streams of one link, positioned after `drawn` draws."""
+def _disturb(latencies: Iterator[int], spec: LinkSpec, seed: Seed, link: str) -> Iterator[Delays]:
+    reorders = seed.stream(f"link {link} reorder")
+    reorder_delays = Sampler(spec.reorder_by, seed.key(f"link {link} reorder by"))
+    duplicates = seed.stream(f"link {link} duplicate")
+    lossless = LinkSpec(latency=spec.latency, extra_latency=spec.extra_latency)
+    copies = _draw_latencies(lossless, seed, f"{link} copy")
+    for latency_ns in latencies:
+        delays = [latency_ns]
+        if spec.reorder and reorders.chance(spec.reorder):
+            delays[0] += reorder_delays.draw()
+        if spec.duplicate and duplicates.chance(spec.duplicate):
+            delays.append(next(copies))
+        # A lost message takes all its draws too, so that a loss does not shift those of later messages.
+        yield () if latency_ns == LOST else delays
 
-    def __init__(self, spec: LinkSpec, seed: Seed, link: str, drawn: int) -> None:
-        self._latency = Sampler(spec.latency, seed.key(f"link {link} latency"), drawn)
-        self._extra: Sampler | None = None
-        self._loss: _LossChain | None = None
-        if spec.extra_latency is not None:
-            self._extra = Sampler(spec.extra_latency, seed.key(f"link {link} jitter"), drawn)
-        if spec.loss.fraction > 0:
-            self._loss = _LossChain(spec.loss, seed.key(f"link {link} loss"), drawn)
 
-    def array(self) -> Rows:
-        """Return the next block, in reverse order."""
-        latencies = self._latency.array()
-        if self._extra is not None:
-            latencies = latencies + self._extra.array()
-        if self._loss is not None:
-            latencies = np.where(self._loss.lost(len(latencies)), LOST, latencies)
-        return latencies
+def _draw_latencies(spec: LinkSpec, seed: Seed, link: str, first: Block = ()) -> Iterator[int]:
+    """Return the latencies of a link's messages, with LOST for lost ones."""
+    return chain.from_iterable(map(reversed, _draw_blocks(spec, seed, link, first)))
+
+
+def _draw_blocks(spec: LinkSpec, seed: Seed, link: str, first: Block) -> Iterator[Block]:
+    yield first
+    latency = Sampler(spec.latency, seed.key(f"link {link} latency"), len(first))
+    extra = loss = None
+    if spec.extra_latency is not None:
+        extra = Sampler(spec.extra_latency, seed.key(f"link {link} jitter"), len(first))
+    if spec.loss.fraction > 0:
+        loss = _LossChain(spec.loss, seed.key(f"link {link} loss"), len(first))
+    while True:
+        latencies = latency.array()
+        if extra is not None:
+            latencies = latencies + extra.array()
+        if loss is not None:
+            latencies = np.where(loss.lost(len(latencies)), LOST, latencies)
+        yield latencies.data
 
 
 class _LossChain:
@@ -108,6 +106,7 @@ class _LossChain:
 # first block of one link, and holds the same values that each link would have drawn.
 
 
+FIRST_DRAWS = 64
 NODES_MAX = 16
 """In larger clusters most links are never used, so each link draws its own first block."""
 
@@ -127,10 +126,10 @@ class FirstDraws:
         self._groups = [_Group(spec, pairs) for spec, pairs in groups.items()]
 
     def draw(self, seed: Seed) -> dict[Pair, Block]:
-        """Return the first FIRST_BLOCK draws of each link, in reverse order."""
+        """Return the first FIRST_DRAWS draws of each link, in reverse order."""
         blocks: dict[Pair, Block] = {}
         for group in self._groups:
-            blocks.update(zip(group.pairs, group.draw(seed).tolist(), strict=True))
+            blocks.update(zip(group.pairs, [row.data for row in group.draw(seed)], strict=True))
         return blocks
 
 
@@ -147,7 +146,7 @@ class _Group:
         self._limit = np.uint64(min(int(spec.loss.fraction * 2.0**64), (1 << 64) - 1))
 
     def draw(self, seed: Seed) -> Rows:
-        drawn = self._transform(first_words(seed.keys(self._latency), FIRST_BLOCK))
+        drawn = self._transform(first_words(seed.keys(self._latency), FIRST_DRAWS))
         if self._loss is not None:
-            drawn = np.where(first_words(seed.keys(self._loss), FIRST_BLOCK) < self._limit, LOST, drawn)
+            drawn = np.where(first_words(seed.keys(self._loss), FIRST_DRAWS) < self._limit, LOST, drawn)
         return drawn

@@ -1,29 +1,29 @@
 """Sends, drops and delivers the messages of one directed link.
 
-`Link.send` hands a message to a `Lane`, which draws its latency. The message then waits in SimPy's queue,
-until `Arrival.deliver` passes it to the target node. A link has one lane for its normal state, and one for
-each fault that degrades it.
+`Link.send` takes the message's delay from a `Lane`. The message then waits in SimPy's queue, until
+`Arrival.deliver` passes it to the target node. A link has one lane for its normal state, and one for each
+fault that degrades it.
 
 A message can be dropped in three places:
 
 - `Link.send`, while a partition cuts the link. The trace calls this "cut". (A cut in the mode "hold"
   keeps its messages instead, and sends them when it heals.)
-- `Lane.send`, if the latency that it draws is `LOST`. This is packet loss, or "lost".
+- `Link.send`, if the lane has no delay for it. This is packet loss, or "lost".
 - At the target, if its process is "down", or has no handler for the message, which is then "ignored".
   The node decides that in `Node.receive`.
 """
 
 from __future__ import annotations
 
-from collections.abc import Callable
+from collections.abc import Callable, Iterator
+from dataclasses import dataclass
 from typing import Any, Literal, Protocol
 
 from protocols.api import Process, label_of
-from sim.kernel.recorder import Trace, code_of, codec_of, plain_fields
+from sim.kernel.recorder import Trace, code_of, plain_fields
 from sim.network.contact import Contact
-from sim.network.latency import LOST, Block, LatencyDraws
+from sim.network.latency import Block, Delays, draw_delays
 from sim.network.spec import LinkSpec
-from sim.rng.sampling import Sampler
 from sim.rng.streams import Seed
 from sim.trace.client_stats import Costs
 from sim.trace.records import Message, MessageOutcome, kind_of
@@ -45,29 +45,43 @@ class Link:
     Several faults can act on it at once. Each passes a `token`, with which it later undoes only its own part.
     """
 
-    def __init__(
-        self, name: str, spec: LinkSpec, seed: Seed, arrival: Arrival, first: Block | None = None
-    ) -> None:
+    def __init__(self, name: str, spec: LinkSpec, seed: Seed, arrival: Arrival, first: Block = ()) -> None:
         self.name = name
         self.contact = arrival.contact
+        self.sent = 0  # the number of messages, lost ones included
         self._seed = seed
         self._arrival = arrival
-        self._queue = TransmitQueue(arrival.kernel.start_ns)
-        self._normal = Lane(spec, seed, name, arrival, self._queue, first)
+        self._kernel = arrival.kernel
+        self._free_ns = self._last_arrival_ns = arrival.kernel.start_ns
+        self._normal = Lane(spec, draw_delays(spec, seed, name, first))
         self._lanes: dict[object, Lane] = {}  # degradations by token, the newest last
         self._cuts: dict[object, Mode] = {}
         self._held: list[object] = []
 
     def send(self, message: object) -> None:
-        """Send a message over the link in its current state."""
-        lane = self._lane_of(message) if self._lanes else self._normal
-        if not self._cuts:
-            lane.send(message)
-        elif "drop" in self._cuts.values():
-            lane.draw_delays()  # so that later messages get the same latencies as without the partition
-            self._arrival.lose(message, "cut")
-        else:
+        """Schedule the delivery of a message and of any duplicate, or lose it."""
+        if self._cuts and "drop" not in self._cuts.values():
             self._held.append(message)
+            return
+        self.sent += 1
+        lane = self._lane_of(message) if self._lanes else self._normal
+        delays = next(lane.delays)  # also if cut, so that a partition changes no later latency
+        if self._cuts:
+            self._arrival.lose(message, "cut")
+            return
+        departure_ns = now_ns = self._kernel.now
+        if lane.spec.bytes_per_second is not None:
+            transmission_ns = size_of(message) * 1_000_000_000 // lane.spec.bytes_per_second
+            departure_ns = self._free_ns = max(now_ns, self._free_ns) + transmission_ns
+        if not delays:
+            self._arrival.lose(message, "lost")
+        for delay_ns in delays:
+            arrival_ns = departure_ns + delay_ns
+            if arrival_ns > self._last_arrival_ns:
+                self._last_arrival_ns = arrival_ns
+            elif lane.spec.fifo:  # it may not overtake
+                self._last_arrival_ns = arrival_ns = self._last_arrival_ns + 1
+            self._kernel.call_at(arrival_ns, self._arrival.deliver, (message, now_ns))
 
     def _lane_of(self, message: object) -> Lane:
         """Return the lane of the newest degradation that applies to the message, or the normal lane."""
@@ -101,101 +115,19 @@ class Link:
 
     def degrade(self, token: object, spec: LinkSpec, stream: str) -> None:
         """Send according to `spec` from now on, with separate random streams."""
-        self._lanes[token] = Lane(spec, self._seed, f"{self.name} {stream}", self._arrival, self._queue)
+        self._lanes[token] = Lane(spec, draw_delays(spec, self._seed, f"{self.name} {stream}"))
 
-    def restore(self, token: object) -> int:
-        """Undo the degradation of `token`; return how many messages were sent under it."""
-        lane = self._lanes.pop(token, None)
-        return 0 if lane is None else lane.draws.used
-
-    @property
-    def sent(self) -> int:
-        """Number of messages sent over the link, lost ones included."""
-        return self._normal.draws.used + sum(lane.draws.used for lane in self._lanes.values())
+    def restore(self, token: object) -> None:
+        """Undo the degradation of `token`."""
+        self._lanes.pop(token, None)
 
 
+@dataclass(slots=True)
 class Lane:
-    """Delays, loses and duplicates messages as one `LinkSpec` says.
+    """The settings of a link in one state, and the delays of the messages that are sent in it."""
 
-    Each effect has a random stream of its own, so switching one on does not change the others.
-    """
-
-    def __init__(
-        self,
-        spec: LinkSpec,
-        seed: Seed,
-        name: str,
-        arrival: Arrival,
-        queue: TransmitQueue,
-        first: Block | None = None,
-    ) -> None:
-        self.spec = spec
-        self.draws = LatencyDraws(spec, seed, name, first)
-        self._arrival = arrival
-        self._queue = queue
-        if spec.reorder:
-            self._reorders = seed.stream(f"link {name} reorder")
-            self._reorder_delays = Sampler(spec.reorder_by, seed.key(f"link {name} reorder by"))
-        if spec.duplicate:
-            self._duplicates = seed.stream(f"link {name} duplicate")
-            lossless = LinkSpec(latency=spec.latency, extra_latency=spec.extra_latency)
-            self._copy_draws = LatencyDraws(lossless, seed, f"{name} copy")
-
-    def send(self, message: object) -> None:
-        """Schedule the delivery of a message and of any duplicate, or lose it."""
-        kernel = self._arrival.kernel
-        now_ns = kernel.now
-        departure_ns = now_ns
-        if self.spec.bytes_per_second is not None:
-            departure_ns += self._queue.delay(now_ns, message, self.spec.bytes_per_second)
-
-        delays = self.draw_delays()
-        if not delays:
-            self._arrival.lose(message, "lost")
-        for delay_ns in delays:
-            arrival_ns = self._queue.in_order(departure_ns + delay_ns, self.spec.fifo)
-            kernel.call_at(arrival_ns, self._arrival.deliver, (message, now_ns))
-
-    def draw_delays(self) -> list[int]:
-        """Return a delay for each copy of the next message: one, two for a duplicate, or none for a loss."""
-        spec = self.spec
-        latency_ns = self.draws.draw()
-        delays = [latency_ns]
-        if spec.reorder and self._reorders.chance(spec.reorder):
-            delays[0] += self._reorder_delays.draw()
-        if spec.duplicate and self._duplicates.chance(spec.duplicate):
-            delays.append(self._copy_draws.draw())
-        # A lost message takes all its draws too, so that a loss does not shift those of later messages.
-        if latency_ns == LOST:
-            return []
-        return delays
-
-
-class TransmitQueue:
-    """The bandwidth and FIFO state of a link, shared by all its lanes."""
-
-    def __init__(self, start_ns: int) -> None:
-        self._free_at = start_ns
-        self._last_arrival = start_ns
-
-    def delay(self, now: int, message: object, bytes_per_second: int) -> int:
-        """Return the queueing delay plus the transmission time of a message, in nanoseconds."""
-        start = max(now, self._free_at)
-        self._free_at = start + size_of(message) * 1_000_000_000 // bytes_per_second
-        return self._free_at - now
-
-    def in_order(self, arrival_ns: int, fifo: bool) -> int:
-        """Return the arrival time, delayed if `fifo` forbids overtaking an earlier message.
-
-        >>> queue = TransmitQueue(start_ns=0)
-        >>> queue.in_order(50, fifo=True), queue.in_order(30, fifo=True), queue.in_order(30, fifo=False)
-        (50, 51, 30)
-        """
-        if arrival_ns > self._last_arrival:
-            self._last_arrival = arrival_ns
-        elif fifo:
-            self._last_arrival = arrival_ns = self._last_arrival + 1
-        return arrival_ns
+    spec: LinkSpec
+    delays: Iterator[Delays]
 
 
 # The receiving end ------------------------------------------------------------------------------
@@ -223,7 +155,8 @@ class Arrival:
         self._target = target
         self._costs = costs
         self._code = code_of(f"{source}>{target.name}")
-        self._counts_bytes = trace.digest is not None and costs.weigh
+        self._digest = trace.digest
+        self._counts_bytes = costs.weigh and trace.level != "off"
         self._announces = bool(trace.listeners.get("received"))
         self._is_observed = self._counts_bytes or self._announces or trace.level == "full"
         self._on_delay = on_delay
@@ -236,10 +169,9 @@ class Arrival:
             self._observe(message, sent_ns)
         if self._on_delay is not None:
             self._on_delay(now_ns - sent_ns)
-        if self._trace.digest is not None:
-            cls: type = type(message)
-            encode = codec_of(cls)
-            self._trace.digest.add(encode(now_ns, self._code, message))
+        if self._digest is not None:
+            encode = self._digest.codecs[type(message)]
+            self._digest.add(encode(now_ns, self._code, message))
         if getattr(message, "is_contact", True):
             self.contact.note_arrival(sent_ns, now_ns)
         self._target.receive(self._source, message)
@@ -252,8 +184,8 @@ class Arrival:
     def lose(self, message: object, outcome: MessageOutcome) -> None:
         """Record that a message that is sent now will not arrive."""
         self._record(message, self.kernel.now, outcome)
-        if self._trace.digest is not None:
-            self._trace.digest.add((self.kernel.now, self._code, code_of(outcome)))
+        if self._digest is not None:
+            self._digest.add((self.kernel.now, self._code, code_of(outcome)))
 
     def _record(self, message: object, sent_ns: int, outcome: MessageOutcome) -> None:
         if self._counts_bytes:

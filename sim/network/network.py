@@ -36,7 +36,6 @@ class Network:
         self._costs = costs
         self._first = first
         self._long_silence_ns = long_silence_ns  # see `Contact`
-        self._retired = 0  # messages sent over lanes that were removed
         # Returns a link's callback for message delays, if any. Set it before links are created.
         self.make_delay_listener: Callable[[str, str], Callable[[int], None] | None] = lambda *_: None
         self.links: dict[Pair, Link] = {}
@@ -58,7 +57,7 @@ class Network:
             contact = Contact(self._long_silence_ns, self._trace.kernel.start_ns)
             arrival = Arrival(self._trace, source, self._nodes[target], self._costs, contact, on_delay)
             spec = self.spec(source, target)
-            first = self._first.get(pair)
+            first = self._first.get(pair, ())
             link = Link(f"{source}>{target}", spec, self._seed, arrival, first)
             self.links[pair] = link
         return link
@@ -80,13 +79,14 @@ class Network:
         """Apply `specs` to the links until `restore(token)`."""
         for pair, spec in specs.items():
             link = self.link(*pair)
-            self._retired += link.restore(token)
+            link.restore(token)
             link.degrade(token, spec, stream)
         self.record_cuts(specs)
 
     def restore(self, token: object) -> None:
         """Undo the degradation of `token`."""
-        self._retired += sum(link.restore(token) for link in self.links.values())
+        for link in self.links.values():
+            link.restore(token)
         self.record_cuts(self.links)
 
     def record_cuts(self, pairs: Iterable[Pair]) -> None:
@@ -128,4 +128,4 @@ class Network:
     @property
     def messages(self) -> int:
         """Number of messages sent so far."""
-        return self._retired + sum(link.sent for link in self.links.values())
+        return sum(link.sent for link in self.links.values())

@@ -30,6 +30,7 @@ from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
 from protocols.api.host import make_instance_id
 from protocols.common.callbacks import check_result, check_timer
 from protocols.common.tcp import Stack
+from sim.kernel.lazy_table import LazyTable
 from sim.kernel.recorder import Trace, bind_listeners
 from sim.nodes.clock import Clock, NodeTimer, TracedTimer
 from sim.nodes.cpu import Cpu
@@ -82,7 +83,7 @@ class Node:
         "_registered", "_supervisor", "_table", "_tcp_timer", "boots", "clock", "contends",
         "disk", "down_table", "frozen", "handlers", "has_own_token", "host", "host_up", "inbox",
         "incarnation", "is_restart_due", "kernel", "leading_term", "name", "network", "paused", "process",
-        "stopping", "tcp", "terms", "trace",
+        "routes", "stopping", "tcp", "terms", "trace",
     )  # fmt: skip
 
     def __init__(
@@ -102,6 +103,7 @@ class Node:
         self.clock = clock
         self.disk = disk
         self.network: Network  # the cluster sets it once all nodes exist
+        self.routes = LazyTable(self._find_route)  # for each node, the function that sends to it
         self.tcp = Stack(self, clock.now, self._create_tcp_timer)
         self._cpu: Cpu | None = None  # without one, handlers take no time
         self.host_up = True  # the machine has power
@@ -435,7 +437,8 @@ class Node:
         except KeyError:
             check_ignored(self.process, type(message))
         else:
-            check_result(handler(source, message))
+            if (result := handler(source, message)) is not None:
+                check_result(result)
 
     def attach(self, handlers: Mapping[type, Handler]) -> None:
         """Add the handlers of an application that runs beside the protocol."""
@@ -548,12 +551,15 @@ class Node:
 
     def transmit(self, to: str, packet: object) -> None:
         """Put a packet on the network, whatever the state of the process and the disk."""
-        if to != self.name:
-            self.network.link(self.name, to).send(packet)
-        else:
-            # A message to itself takes no time, but arrives only after the current handler has returned.
-            self._loopback.append(packet)
-            self.kernel.call_at(self.now, self._receive_from_itself, self._loopback)
+        self.routes[to](packet)
+
+    def _find_route(self, to: str) -> Callable[[object], None]:
+        return self._send_to_itself if to == self.name else self.network.link(self.name, to).send
+
+    def _send_to_itself(self, packet: object) -> None:
+        """Deliver a message without a delay, but only after the current handler has returned."""
+        self._loopback.append(packet)
+        self.kernel.call_at(self.kernel.now, self._receive_from_itself, self._loopback)
 
     def _receive_from_itself(self, loopback: deque[object]) -> None:
         # Taking the oldest message keeps their order even if the seed breaks ties between simultaneous calls.
@@ -620,7 +626,7 @@ class NodeHost:
     def send(self, to: str, message: object) -> None:
         """Send once everything saved before is durable."""
         if self.outbox is None or getattr(message, "overtakes_saves", False):
-            self._node.transmit(to, message)
+            self._node.routes[to](message)
         else:
             self.outbox.append((to, message))
 

@@ -193,7 +193,9 @@ class _Timer:
         if local_ns >= machine.execution.longest_timers.get(self._name, 0):
             machine.execution.longest_timers[self._name] = local_ns
         true_ns = -(-local_ns * BILLION // machine.rate)  # rounded up, so that it never fires early
-        machine.due[self._name] = machine.execution.now_ns + true_ns
+        machine.due[self._name] = due_ns = machine.execution.now_ns + true_ns
+        if due_ns < machine.execution.quiet_until_ns:
+            machine.execution.quiet_until_ns = due_ns
 
     def cancel(self) -> None:
         self._machine.due.pop(self._name, None)
@@ -305,6 +307,7 @@ class Execution:
         steps: The steps that were taken, each message and request with its number.
         events: The number of steps and timers so far, as a measure of cost.
         longest_timers: The most nanoseconds for which a timer of each name has been set.
+        quiet_until_ns: No timer is due before this time. It spares most steps the search for one.
         may_be_stuck: Whether a recovery was given up without a leader, although its control elects one.
         sent: All messages, oldest first, by source, target and the name of their class.
         operations: The client's operations by serial.
@@ -317,7 +320,7 @@ class Execution:
         self.setup = setup
         self.assumed = strictest_assumptions(spec, parameters)
         self.is_punctual = self.assumed.pause_ns is not None
-        self.now_ns = self.events = 0
+        self.now_ns = self.events = self.quiet_until_ns = 0
         self.longest_timers: dict[str, int] = {}
         self.may_be_stuck = False
         self.steps: list[Step] = []
@@ -437,6 +440,11 @@ class Execution:
             case _ if type(packet) not in tcp.PACKETS:
                 self._post(source, target, packet)
 
+    @property
+    def has_used_tcp(self) -> bool:
+        """Whether any message has travelled over TCP."""
+        return bool(self._channels)
+
     def list_tcp_in_flight(self) -> list[SentMessage]:
         """Return the messages of TCP that have not arrived, oldest first."""
         return sorted(chain(*self._channels.values()), key=lambda sent: sent.sent_ns)
@@ -538,7 +546,7 @@ class Execution:
 
     def _wait(self, duration_ns: int) -> None:
         until_ns = self.now_ns + duration_ns
-        if self.is_punctual:
+        if self.is_punctual and until_ns >= self.quiet_until_ns:
             self._fire_until(until_ns, self.machines)
         self.now_ns = until_ns
 
@@ -554,6 +562,8 @@ class Execution:
             machine = self.machines[timer[0]]
             name = timer[1]
             if machine.due[name] > until_ns:
+                if nodes is self.machines:
+                    self.quiet_until_ns = machine.due[name]
                 return False
             at_once = 0 if machine.due[name] > self.now_ns else at_once + 1
             if at_once > CALLS_MAX // 2:

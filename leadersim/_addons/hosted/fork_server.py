@@ -189,7 +189,10 @@ def _read_environment() -> dict[str, str]:
 
 
 def _read_modified_ns(file: str) -> int | None:
-    return os.stat(file).st_mtime_ns if os.path.exists(file) else None
+    try:
+        return os.stat(file).st_mtime_ns
+    except OSError:
+        return None
 
 
 _servers: dict[tuple[int, str, str], ForkServer] = {}
@@ -305,6 +308,7 @@ def _import(channel: Connection) -> list[str]:
     accuracy.load_general_limitations()  # otherwise each fork would parse a large YAML file again
     accuracy.load_protocols()
     channel.recv()  # the class of the scenarios, which each fork would otherwise import again
+    of_the_engine = set(sys.modules)  # the client does not notice changes to its own copies either
     sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)
     standard_library = patches, threads, signals, sockets, tls, libpq, files
@@ -335,7 +339,9 @@ def _import(channel: Connection) -> list[str]:
     return [
         file
         for name, each in (sys.modules | loaded.modules).items()
-        if not is_our_module(name) and (file := getattr(each, "__dict__", {}).get("__file__"))
+        if name not in of_the_engine
+        and not is_our_module(name)
+        and (file := getattr(each, "__dict__", {}).get("__file__"))
     ]
 
 

@@ -22,13 +22,11 @@ import time  # noqa: TID251  only for the time zone
 import uuid  # noqa: TID251  only for its state
 import warnings
 import weakref
-from collections import deque
 from collections.abc import Callable, Iterable
 from copy import copy
 from importlib import import_module
 from importlib.machinery import EXTENSION_SUFFIXES, ModuleSpec, SourceFileLoader
 from itertools import count, filterfalse
-from operator import getitem, setitem
 from types import FunctionType, ModuleType
 from typing import Any
 
@@ -215,9 +213,6 @@ _GLOBALS: list[tuple[dict[str, Any], str, Callable[[Any], Any]]] = [
 """The globals that belong to a process: their namespace, their name, and how a new process gets its value."""
 
 
-_OWNERS, _NAMES, _ = zip(*_GLOBALS, strict=True)
-
-
 class Namespace:
     """The modules and the globals of one process."""
 
@@ -230,12 +225,13 @@ class Namespace:
         self.exported: set[bytes] = set()  # the environment variables that it has changed
         self._packages: dict[str, list[str]] = {}  # the names in `modules`, by top-level package
         self._count = -1
-        self._values = [make(value) for (_, _, make), value in zip(_GLOBALS, self._initial, strict=True)]
+        values = [make(value) for (_, _, make), value in zip(_GLOBALS, self._initial, strict=True)]
         # `os.environ` and `os.environb` are views of one dictionary.
         first, second = (index for index, (_, name, _) in enumerate(_GLOBALS) if name == "_data")
-        self._values[second] = self._values[first]
-        self._values[2:4] = self._values[:2]  # `sys.__stdout__` is `sys.stdout`
-        self._values[first].update({os.fsencode(key): os.fsencode(text) for key, text in environment.items()})
+        values[second] = values[first]
+        values[2:4] = values[:2]  # `sys.__stdout__` is `sys.stdout`
+        values[first].update({os.fsencode(key): os.fsencode(text) for key, text in environment.items()})
+        self._globals = [[*place[:2], value] for place, value in zip(_GLOBALS, values, strict=True)]
 
     def activate(self) -> None:
         """Put this process's modules and globals in place of those of the process that ran last."""
@@ -246,12 +242,14 @@ class Namespace:
         Namespace.active = self
         sys.modules.update(self.modules)
         self._count = len(sys.modules)
-        deque(map(setitem, _OWNERS, _NAMES, self._values), 0)  # a loop in C, since most turns get here
+        for owner, name, value in self._globals:
+            owner[name] = value
         if previous.exported or self.exported:
             _export(previous.exported | self.exported)
 
     def _deactivate(self) -> None:
-        self._values = list(map(getitem, _OWNERS, _NAMES))
+        for entry in self._globals:
+            entry[2] = entry[0][entry[1]]
         if len(sys.modules) != self._count:
             names = filterfalse(_shared_modules.__contains__, sys.modules)
             self.modules = {
@@ -346,5 +344,5 @@ def install() -> None:
     after_import["urllib3.connection"] = [lambda module: setattr(module, "RECENT_DATE", datetime.date.min)]
     sys.stdout = output()
     sys.stderr = output()
-    Namespace._initial = list(map(getitem, _OWNERS, _NAMES))
+    Namespace._initial = [owner[name] for owner, name, _ in _GLOBALS]
     Namespace.active = Namespace({})

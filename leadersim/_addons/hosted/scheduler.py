@@ -279,20 +279,18 @@ class Program:
     def _suspend(self) -> None:
         # The running loop and the hooks belong to the OS thread, which all greenlets share. So does the
         # current task from Python 3.14 on. There is one if a coroutine makes a call that blocks.
-        if (loop := _get_running_loop()) is None:
-            self._hub.switch()
-        else:
-            hooks = sys.get_asyncgen_hooks()
-            task = current_task(loop)
-            if task is not None:
-                _leave_task(loop, task)
-            _set_running_loop(None)
-            sys.set_asyncgen_hooks(None, None)
-            self._hub.switch()
-            _set_running_loop(loop)
+        loop = _get_running_loop()
+        hooks = sys.get_asyncgen_hooks()
+        task = loop and current_task(loop)
+        if task is not None:
+            _leave_task(loop, task)
+        _set_running_loop(None)
+        self._hub.switch()
+        _set_running_loop(loop)
+        if sys.get_asyncgen_hooks() != hooks:  # setting them runs the audit hook twice
             sys.set_asyncgen_hooks(*hooks)
-            if task is not None:
-                _enter_task(loop, task)
+        if task is not None:
+            _enter_task(loop, task)
 
     def interrupt(self, handler: Callable[[], Any]) -> None:
         """Run the handler of a signal in the main thread, even if that is blocked."""
@@ -348,6 +346,7 @@ class Program:
         """Schedule `run` on a new green thread that represents `thread`. The first is the main thread."""
 
         def bootstrap() -> None:
+            sys.set_asyncgen_hooks(None, None)
             run()
             self.finished(thread)
             del self.green_threads[thread]

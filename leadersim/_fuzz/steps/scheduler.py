@@ -526,6 +526,8 @@ class StepScheduler:
 
     def _retransmit(self) -> None:
         """Let the messages of TCP arrive that were held back. The newest of a channel brings the others."""
+        if not self._execution.has_used_tcp:
+            return
         self._ready.extend({id(sent.channel): sent for sent in self._held if sent.channel}.values())
         self._held = [sent for sent in self._held if sent.channel is None]
 

@@ -61,14 +61,17 @@ def test_a_digest_is_pinned() -> None:
     assert blake2b(raw, digest_size=16).hexdigest() == _digest(numbers)
 
 
-def test_a_digest_flushes_by_itself_without_changing() -> None:
-    """Memory stays bounded: what has gathered is hashed once it is large."""
-    digest = Digest()
-    for number in range(50_000):
-        digest.add([number])
-        assert len(digest._buffer) <= 8193
+def test_the_digest_of_a_run_is_flushed_at_each_check_of_the_limits() -> None:
+    """Memory stays bounded: what has gathered is hashed every few thousand events."""
+    kernel = Kernel()
+    digest = Trace(kernel, "digest").digest
+    assert digest is not None
+    digest.add([1, 2, 3])
 
-    assert _digest(list(range(50_000))) == digest.hexdigest()
+    kernel.check_limits()
+
+    assert not digest._buffer
+    assert digest.hexdigest() == _digest([1, 2, 3])
 
 
 @pytest.mark.parametrize("huge", [2**63, 2**64 - 1, -(2**63) - 1])

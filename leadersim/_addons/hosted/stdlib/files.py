@@ -22,7 +22,7 @@ import stat
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import suppress
-from functools import cache
+from functools import cache, cached_property
 from itertools import count
 from typing import TYPE_CHECKING, Any, NoReturn
 
@@ -76,15 +76,21 @@ class Inode:
         self.number = next(_inode_numbers)
         self.is_folder = stat.S_ISDIR(mode)
         self.synced = content
+
+    @cached_property
+    def fd(self) -> int:
+        """The real file with its content. Few programs open any of the 29 with which a machine starts."""
         if (low := _libc.memfd_create(b"file", 0)) < 0:
             _fail(ctypes.get_errno(), "memfd_create")
         self.fd = fcntl.fcntl(low, fcntl.F_DUPFD, FIRST_FD)  # the low numbers are for the programs
         os.close(low)
         self.restore()
+        return self.fd
 
     def __del__(self) -> None:
-        with running(None):
-            os.close(self.fd)
+        if "fd" in vars(self):
+            with running(None):
+                os.close(self.fd)
 
     @property
     def real_path(self) -> str:

@@ -392,7 +392,7 @@ _address = object.__hash__
 _next_hash = count().__next__
 
 
-def _stable_hash(obj: Any) -> int:
+def stable_hash(obj: Any) -> int:
     """Return a hash that numbers objects in the order of first use, instead of depending on their address."""
     known = _hashes.get(_address(obj))
     return _remember(obj, _next_hash()) if known is None else known[0]
@@ -416,7 +416,7 @@ class _DefaultHash:
     def __get__(self, obj: Any, subclass: Any) -> Any:
         inherited: Any = super(self._owner, subclass).__hash__
         if inherited is object.__hash__:
-            inherited = _stable_hash
+            inherited = stable_hash
         return None if inherited is None else inherited.__get__(obj, subclass)
 
 
@@ -427,7 +427,7 @@ def use_stable_ids(module: Any) -> None:
 
 
 def install_stable_hashes() -> None:
-    """Give newly defined classes `_stable_hash`, so that memory addresses do not order sets of objects.
+    """Give newly defined classes `stable_hash`, so that memory addresses do not order sets of objects.
 
     Existing instances keep their hash, because they may already be in a set or a dict.
     """
@@ -447,7 +447,7 @@ def install_stable_hashes() -> None:
     for obj in classes:
         with suppress(TypeError):  # classes written in C are immutable
             if "__hash__" in vars(obj):
-                type.__setattr__(obj, "__hash__", _stable_hash)
+                type.__setattr__(obj, "__hash__", stable_hash)
             elif obj.__hash__ is object.__hash__:  # otherwise a base class has just been given one
                 type.__setattr__(obj, "__hash__", _DefaultHash(obj))
     gc.freeze()  # so that the next call sees only new objects

@@ -17,6 +17,8 @@ import struct
 import sys
 import threading
 from collections.abc import Callable
+from functools import cached_property
+from operator import attrgetter
 from selectors import EVENT_READ as READ
 from selectors import EVENT_WRITE as WRITE
 from typing import Any, NoReturn
@@ -559,6 +561,10 @@ class Loop(asyncio.SelectorEventLoop):
     def __init__(self) -> None:
         self.owner = program()
         super().__init__(SocketSelector())
+
+    # asyncio hashes the loop at each step of a task. This gives the stable hash without running Python code.
+    _hash = cached_property(lambda self: patches.stable_hash(self).__index__)
+    __hash__ = property(attrgetter("_hash"))  # type: ignore[assignment]
 
     def time(self) -> float:
         """Return the value of `time.monotonic`."""
