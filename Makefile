@@ -40,6 +40,7 @@ notebook: .venv/.installed-user .venv/.installed-notebook ## open the notebooks 
 	$(BIN)/jupyter lab --notebook-dir notebooks
 
 bench: .venv/.installed-dev ## measure the speed, as ratios and counts (20 minutes)
+	$(PIP) --editable '.[bench]'
 	$(BIN)/python -m tools.benchmarks
 
 # Independent parts of the soak. Each takes ten to twenty minutes on two cores.

@@ -53,5 +53,7 @@ def _redraw(label: str, fraction_done: Callable[[], float], finished: Event) -> 
 
 
 def bar(label: str, done: float) -> str:
-    """Return the bar as HTML."""
+    """Return the bar as HTML. Without a value, a browser shows only that something is going on."""
+    if not done:
+        return f"<progress></progress> {escape(label)}"
     return f'<progress value="{done:.3f}" max="1"></progress> {escape(label)}, {done:.0%}'

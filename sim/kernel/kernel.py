@@ -1,14 +1,15 @@
 """The SimPy environment of a run. Time is an integer number of nanoseconds.
 
 SimPy keeps the clock and the queue of events, and only its `step` makes time pass. A message that arrives, a
-timer that fires and an fsync that completes are each a SimPy timeout with one callback; see `Kernel.call_at`.
+timer that fires and an fsync that completes are each a SimPy event with one callback; see `Kernel.call_at`.
 Faults and workloads are SimPy processes, which wait with `yield`.
 
 SimPy orders simultaneous events by their priority. The kernel gives every event a *key* as its priority. That
 is normally the next number, so simultaneous events happen in the order in which they were scheduled. With
 `seeded_keys` it is a pseudo-random number. Either way, the same seed gives the same order.
 
-Only this module imports simpy, and it uses only SimPy's public interface.
+Only this module imports simpy. Beyond SimPy's public interface it relies on two attributes, `_now` and `_ok`,
+which saves a tenth of a run's time. pyproject.toml therefore allows only one series of SimPy's releases.
 """
 
 from __future__ import annotations
@@ -18,8 +19,9 @@ from contextlib import suppress
 from heapq import heappop, heappush
 from inspect import GEN_SUSPENDED, getgeneratorstate
 from itertools import count, islice
+from operator import attrgetter
 from traceback import extract_stack
-from typing import Any, cast
+from typing import Any, NoReturn, cast
 
 from simpy import Environment, Process, Timeout
 from simpy import Event as Event
@@ -43,10 +45,12 @@ KEY_SPACE = 1 << 61
 FIRST_KEY = -3
 """The key of a call that precedes everything else at its instant."""
 _STOP_KEY = -2
-_URGENT_KEY = EventPriority(-1)
-"""The key of the events that SimPy calls urgent, such as the start of a process."""
+_URGENT_KEY = -1
+"""The key of the events that SimPy calls urgent, such as the start of a process, and of a task's end."""
 LAST_KEY = KEY_SPACE
 """The key of a call that follows everything else at its instant."""
+
+_enqueue: Callable[..., None] = Environment.schedule
 
 
 class Kernel(Environment):
@@ -64,12 +68,12 @@ class Kernel(Environment):
         instant_max: The number of events at one instant that is treated as a busy loop.
     """
 
-    now: int
+    now = cast("int", property(attrgetter("_now")))  # SimPy's own clock, read without a call in Python
 
     def __init__(self, next_key: Callable[[], int] | None = None, start_ns: int = 0) -> None:
         super().__init__(start_ns)
         self.start_ns = start_ns
-        self._next_key = cast("Callable[[], EventPriority]", next_key or count().__next__)
+        self._next_key = next_key or count().__next__
         self.checks: list[Callable[[], None]] = []
         self.check_every = INSTANT_MAX
         self.instant_max = INSTANT_MAX
@@ -87,8 +91,13 @@ class Kernel(Environment):
         sequence, so adding it does not change the order of any other events.
         """
         delay_ns = time_ns - self.now
-        timeout = Timeout(self, delay_ns) if key is None else _KeyedTimeout(self, delay_ns, key)
-        timeout.callbacks.append(lambda _: function(argument))
+        if type(delay_ns) is not int or delay_ns < 0:
+            _refuse_delay(delay_ns)
+        event = _CallEvent()
+        event.function = function
+        event.argument = argument
+        event.callbacks = [_CallEvent.occur]
+        _enqueue(self, event, self._next_key() if key is None else key, delay_ns)
 
     def timeout(self, delay: int = 0, value: object = None) -> Timeout:  # type: ignore[override]
         """Return an event that occurs after `delay` nanoseconds. This is what a user's fault waits for.
@@ -104,19 +113,11 @@ class Kernel(Environment):
         return Timeout(self, delay_ns)
 
     def schedule(self, event: Event, priority: EventPriority = NORMAL, delay: float = 0) -> None:
-        """Put an event into SimPy's queue, with its key as its priority. SimPy calls this for every event."""
+        """Put an event into SimPy's queue, with its key as its priority. SimPy calls this for its events."""
         if type(delay) is not int:
-            raise TypeError(
-                f"simulated time is an integer number of nanoseconds, but a delay is {delay!r}, "
-                "which is not an int; round it, for example with round(1.5 * SECOND)"
-            )
-        if isinstance(event, _HasKey):
-            key = event.key
-        elif priority >= NORMAL:
-            key = self._next_key()
-        else:
-            key = _URGENT_KEY
-        Environment.schedule(self, event, key, delay)
+            _refuse_delay(delay)
+        is_urgent = priority < NORMAL or isinstance(event, Task)
+        _enqueue(self, event, _URGENT_KEY if is_urgent else self._next_key(), delay)
 
     def task(self, steps: Steps) -> Task:
         """Start a SimPy process immediately, and return it."""
@@ -124,7 +125,7 @@ class Kernel(Environment):
 
     def stop(self) -> None:
         """End the run before the next event. The remaining events stay in the queue."""
-        _KeyedTimeout(self, 0, _STOP_KEY).callbacks.append(_Stopped.callback)
+        self.call_at(self.now, _raise_stopped, key=_STOP_KEY)
 
     def call_each(
         self,
@@ -212,19 +213,33 @@ class _Stopped(StopSimulation):
     """Raised by `Kernel.stop`. A plain `StopSimulation` is from a user's code, and must be reported."""
 
 
-class _HasKey:
-    """An event that brings its own key, instead of taking the kernel's next one."""
-
-    key: EventPriority
+def _raise_stopped(_: object) -> NoReturn:
+    raise _Stopped(None)
 
 
-class _KeyedTimeout(_HasKey, Timeout):
-    def __init__(self, env: Kernel, delay_ns: int, key: int) -> None:
-        self.key = EventPriority(key)  # first, because a timeout schedules itself when it is created
-        super().__init__(env, delay_ns)
+def _refuse_delay(delay: float) -> NoReturn:
+    if type(delay) is int:
+        raise ValueError(f"Negative delay {delay}")
+    raise TypeError(
+        f"simulated time is an integer number of nanoseconds, but a delay is {delay!r}, "
+        "which is not an int; round it, for example with round(1.5 * SECOND)"
+    )
 
 
-class Task(_HasKey, Process):
+class _CallEvent:
+    """The event of `Kernel.call_at`. No process waits for it, so it has only what SimPy's `step` reads."""
+
+    __slots__ = ("argument", "callbacks", "function")
+    function: Call
+    argument: object
+    callbacks: list[Call]
+    _ok = True
+
+    def occur(self) -> None:
+        self.function(self.argument)
+
+
+class Task(Process):
     """A SimPy process that starts immediately and can be cancelled.
 
     An ordinary process starts only after the current event is over. A task takes its first step before
@@ -234,8 +249,6 @@ class Task(_HasKey, Process):
     SimPy knows of only one active process. If a process starts a task, `active_process` is therefore None
     until that process yields again.
     """
-
-    key = _URGENT_KEY  # a SimPy process is also the event that occurs when its generator returns
 
     def __init__(self, env: Kernel, steps: Steps) -> None:
         super().__init__(env, steps)

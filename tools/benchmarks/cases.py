@@ -1,14 +1,4 @@
-"""The benchmarks and their limits. A limit must judge the code, and not the machine or its load.
-
-Each case takes a number of rounds and yields measurements, of which there are three kinds:
-
-- `count`: function calls, events or bytes. They hardly vary, so they may exceed their baseline by 10%.
-- `cpu_ratio`: two variants take turns, and the median ratio of their CPU times counts. The same code varies
-  by a third, so this fails only at three times its baseline.
-- A plain `Measurement` is only printed. That is for wall times, and for whatever else the machine decides.
-
-A baseline is what version 7.1 measured. If a change costs more on purpose, raise the baseline in its commit.
-"""
+"""The benchmarks of runs, sweeps and searches, and the list of all benchmarks."""
 
 from __future__ import annotations
 
@@ -25,15 +15,12 @@ import time
 import tracemalloc
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
-from dataclasses import dataclass
 from functools import partial
 from importlib.util import find_spec
 from pathlib import Path
 from threading import Thread
 from typing import Any
 from unittest.mock import patch
-
-import psutil
 
 import leadersim
 from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits
@@ -47,58 +34,17 @@ from sim.run import simulate
 from tests.e2e.conftest import CHROMIUM, FLAGS
 from tests.support.scenarios import LONG_LEADER_CRASH
 from tools.benchmarks import large_sweep
+from tools.benchmarks.interfaces import interfaces
 from tools.benchmarks.many_workers import ModelledPool
-
-
-@dataclass(frozen=True, slots=True)
-class Measurement:
-    """One number, and the most that it may be. Without a limit it is only printed."""
-
-    what: str
-    value: float
-    limit: float | None = None
-
-    @property
-    def missed(self) -> bool:
-        """Whether the number exceeds its limit."""
-        return self.limit is not None and self.value > self.limit
-
-
-def count(what: str, value: float, baseline: float) -> Measurement:
-    """Return a number of calls, events or bytes, which may exceed its baseline by 10%."""
-    return Measurement(what, value, 1.1 * baseline)
-
-
-def cpu_ratio(what: str, value: float, baseline: float) -> Measurement:
-    """Return a ratio of two CPU times, which may be three times its baseline."""
-    return Measurement(what, value, 3 * baseline)
-
-
-class Turns:
-    """Runs each variant once a round and keeps its seconds; a first round is thrown away."""
-
-    def __init__(
-        self,
-        variants: Mapping[str, Callable[[], object]],
-        rounds: int,
-        clock: Callable[[], float] = time.thread_time,
-    ) -> None:
-        self._seconds: dict[str, list[float]] = {name: [] for name in variants}
-        for _ in range(rounds + 1):
-            for name, work in variants.items():
-                gc.collect()
-                start = clock()
-                work()
-                self._seconds[name].append(clock() - start)
-
-    def ratio(self, variant: str, base: str) -> float:
-        """Return the median over the rounds of a variant's time relative to another's."""
-        pairs = zip(self._seconds[variant][1:], self._seconds[base][1:], strict=True)
-        return statistics.median(one / other for one, other in pairs)
-
-    def median(self, variant: str) -> float:
-        """Return the median seconds of a variant."""
-        return statistics.median(self._seconds[variant][1:])
+from tools.benchmarks.measuring import (
+    Measurement,
+    Turns,
+    count,
+    cpu_of_children,
+    cpu_ratio,
+    cpu_with_fork_servers,
+)
+from tools.benchmarks.peers import peers
 
 
 def scenario(duration: str, rate: str | None = None, raft: Sequence[str] = (), **more: Any) -> dict[str, Any]:
@@ -243,7 +189,9 @@ def command_line(rounds: int) -> Iterator[Measurement]:
         "short": ("-m", "leadersim", "run", "leader-crash"),
         "long": ("-m", "leadersim", "run", str(LONG_LEADER_CRASH)),
     }
-    turns = Turns({name: partial(_python, *words) for name, words in commands.items()}, rounds, _children_s)
+    turns = Turns(
+        {name: partial(_python, *words) for name, words in commands.items()}, rounds, cpu_of_children
+    )
     yield cpu_ratio("leadersim --help / starting Python", turns.ratio("help", "python"), baseline=4.9)
     yield cpu_ratio(
         "run leader-crash / importing its libraries", turns.ratio("short", "libraries"), baseline=2.0
@@ -254,7 +202,7 @@ def command_line(rounds: int) -> Iterator[Measurement]:
 def check(rounds: int) -> Iterator[Measurement]:
     """CPU time and memory of `leadersim check` on the defaults of four systems, against a run."""
     run = partial(_python, "-m", "leadersim", "run", "leader-crash")
-    run_s = Turns({"run": run}, rounds, _children_s).median("run")
+    run_s = Turns({"run": run}, rounds, cpu_of_children).median("run")
     files = {
         "etcd.conf.yml": "heartbeat-interval: 100\nelection-timeout: 1000",
         "kubernetes.yaml": "kind: ControllerManagerConfig\n"
@@ -266,9 +214,9 @@ def check(rounds: int) -> Iterator[Measurement]:
     with tempfile.TemporaryDirectory() as folder, patch.dict(os.environ, LEADERSIM_CACHE_DIR=folder):
         for name, text in files.items():
             Path(folder, name).write_text(text)
-            before_s = _children_s()
+            before_s = cpu_of_children()
             _python("-m", "leadersim", "check", str(Path(folder, name)), "--members", "3", "--jobs", "1")
-            ratio = (_children_s() - before_s) / run_s
+            ratio = (cpu_of_children() - before_s) / run_s
             yield cpu_ratio(f"check {name} / run leader-crash", ratio, baseline=baselines[name])
     peak_mb = resource.getrusage(resource.RUSAGE_CHILDREN).ru_maxrss / 1024
     yield Measurement("largest child process so far, MB", peak_mb)
@@ -276,11 +224,6 @@ def check(rounds: int) -> Iterator[Measurement]:
 
 def _python(*arguments: str) -> None:
     subprocess.run([sys.executable, *arguments], check=True, stdout=subprocess.DEVNULL)
-
-
-def _children_s() -> float:
-    used = resource.getrusage(resource.RUSAGE_CHILDREN)
-    return used.ru_utime + used.ru_stime
 
 
 # Large runs ----------------------------------------------------------------------------------------
@@ -542,33 +485,12 @@ def _dask(workers: int) -> Iterator[str]:
 # Hosted services -----------------------------------------------------------------------------------
 
 
-def cpu_with_fork_servers() -> float:
-    """Return the CPU seconds of this process, of its children and of their forks."""
-    children = psutil.Process().children()
-    while any(child.children() for child in children):  # a fork counts only once it has ended
-        time.sleep(0.005)
-    return time.process_time() + float(sum(sum(child.cpu_times()[:4]) for child in children))
-
-
 def hosted(rounds: int) -> Iterator[Measurement]:
-    """The fixed cost of a hosted run, and an asyncio lock service here and on simloop."""
-    from tools.benchmarks import lock_service
-
-    def runs(name: str, duration: str, seeds: int) -> Callable[[], object]:
-        protocol = {"name": f"{lock_service.__name__}:{name}", "nodes": lock_service.CLIENTS}
-        network = {"latency": {"uniform": [f"{seconds}s" for seconds in lock_service.LATENCY_S]}}
-        loaded = from_dict(scenario(duration, protocol=protocol, network=network))
-        return lambda: [simulate(loaded, seed) for seed in range(seeds)]
-
-    variants = {"idle": runs("IDLE", "2s", 10), "raft": _ten_trials()}
+    """The fixed cost of a hosted run."""
+    idle = from_dict(scenario("2s", protocol={"name": "tools.benchmarks.programs:IDLE", "nodes": 5}))
+    variants = {"idle": lambda: [simulate(idle, seed) for seed in range(10)], "raft": _ten_trials()}
     turns = Turns(variants, rounds, cpu_with_fork_servers)
     yield Measurement("hosted run that does nothing / crash trial of Raft", turns.ratio("idle", "raft"))
-    if find_spec("simloop") is None:
-        print("hosted lock service / simloop: skipped; `pip install simloop` needs Python 3.12 or later")
-        return
-    variants = {"hosted": runs("SPEC", "30s", 1), "simloop": partial(lock_service.on_simloop, 30)}
-    turns = Turns(variants, rounds, cpu_with_fork_servers)
-    yield Measurement("hosted lock service / simloop", turns.ratio("hosted", "simloop"))
 
 
 def hosted_libraries(rounds: int) -> Iterator[Measurement]:
@@ -607,6 +529,7 @@ def fuzzing_on_many_cores(rounds: int) -> Iterator[Measurement]:
 
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
+    interfaces, peers,
     calls, demo_events, raft_switches, services, hosted, hosted_libraries, memory, command_line,
     check, memory_of_many_nodes, many_nodes, many_faults, many_requests,
     fuzzing, fuzzing_on_many_cores, drags, sweep, sweep_on_two_cores, collecting, sweep_on_dask, analysis,

@@ -231,7 +231,9 @@ class Namespace:
         values[second] = values[first]
         values[2:4] = values[:2]  # `sys.__stdout__` is `sys.stdout`
         values[first].update({os.fsencode(key): os.fsencode(text) for key, text in environment.items()})
-        self._globals = [[*place[:2], value] for place, value in zip(_GLOBALS, values, strict=True)]
+        self._globals: list[list[Any]] = [  # the namespace, the name, and the value in this process
+            [owner, name, value] for (owner, name, _), value in zip(_GLOBALS, values, strict=True)
+        ]
 
     def activate(self) -> None:
         """Put this process's modules and globals in place of those of the process that ran last."""

@@ -281,15 +281,15 @@ class Program:
         # current task from Python 3.14 on. There is one if a coroutine makes a call that blocks.
         loop = _get_running_loop()
         hooks = sys.get_asyncgen_hooks()
-        task = loop and current_task(loop)
-        if task is not None:
+        task = None if loop is None else current_task(loop)
+        if loop is not None and task is not None:
             _leave_task(loop, task)
         _set_running_loop(None)
         self._hub.switch()
         _set_running_loop(loop)
         if sys.get_asyncgen_hooks() != hooks:  # setting them runs the audit hook twice
             sys.set_asyncgen_hooks(*hooks)
-        if task is not None:
+        if loop is not None and task is not None:
             _enter_task(loop, task)
 
     def interrupt(self, handler: Callable[[], Any]) -> None:

@@ -7,8 +7,10 @@ from threading import Event
 
 import pytest
 
+import leadersim
 from leadersim._cli.output import progress
 from leadersim._cli.output.progress import Progress, line
+from sim.kernel.kernel import Kernel
 
 
 @pytest.mark.parametrize(
@@ -19,11 +21,28 @@ from leadersim._cli.output.progress import Progress, line
         ((1, 4, 0, 2.0), "[######------------------] 1/4 runs  2s, 6s left"),
         ((3, 4, 2, 3.0), "[##################------] 3/4 runs  2 not passed  3s, 1s left"),
         ((0, 1, 0, 5.4), "running, 5s"),
+        ((0, 1, 0, 2.0, 0.25), "[######------------------] 25%  2s, 6s left"),
+        ((1, 2, 0, 3.0, 0.5), "[##################------] 1/2 runs  3s, 1s left"),
     ],
 )
-def test_line_says_how_far_it_is(arguments: tuple[int, int, int, float], expected: str) -> None:
-    """A single run gets no bar, only the elapsed time."""
+def test_line_says_how_far_it_is(arguments, expected):
+    """A single run whose progress is unknown gets no bar, only the elapsed time."""
     assert line(*arguments) == expected
+
+
+def test_line_follows_the_simulated_time_of_one_run(monkeypatch):
+    shown, lines = Progress(1), []
+    run_at_most = Kernel.run_at_most
+
+    def run_and_look(kernel):
+        kernel.call_at(1_000_000_000, lambda _: lines.append(shown.text(2.0)))
+        run_at_most(kernel)
+
+    monkeypatch.setattr(Kernel, "run_at_most", run_and_look)
+    leadersim.run({"duration": "4s", "warm_up": "0s", "protocol": "raft"})
+
+    assert lines == ["[######------------------] 25%  2s, 6s left"]
+    assert shown.text(2.0) == "running, 2s"  # a finished run no longer counts
 
 
 class Screen(io.StringIO):

@@ -564,7 +564,7 @@ class Loop(asyncio.SelectorEventLoop):
 
     # asyncio hashes the loop at each step of a task. This gives the stable hash without running Python code.
     _hash = cached_property(lambda self: patches.stable_hash(self).__index__)
-    __hash__ = property(attrgetter("_hash"))  # type: ignore[assignment]
+    __hash__ = property(attrgetter("_hash"))
 
     def time(self) -> float:
         """Return the value of `time.monotonic`."""

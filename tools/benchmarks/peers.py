@@ -1,0 +1,91 @@
+"""The same work on leadersim and on detangle, which is the fastest of its peers in Python.
+
+There are five nodes and a latency of 1 to 5 ms. On detangle, Raft only elects. The built-in Raft also has a
+log, disks, invariants and a digest. A run fails unless it elects, so that neither side wins by doing less.
+"""
+
+from __future__ import annotations
+
+import asyncio
+import random
+import sys
+from collections.abc import Iterator
+from dataclasses import dataclass
+from functools import partial
+from importlib.util import find_spec
+
+import leadersim
+from tools.benchmarks import programs
+from tools.benchmarks.measuring import Measurement, Turns, cpu_with_fork_servers
+
+LATENCY_S = (0.001, 0.005)
+
+
+@dataclass(frozen=True)
+class Work:
+    """Some runs of a protocol on leadersim, and the program that does the same on detangle."""
+
+    what: str
+    protocol: str
+    program: programs.Program
+    seconds: int
+    crashes: bool
+    runs: int
+
+
+_HOSTED = programs.__name__
+WORK = (
+    Work("idle Raft, 30 s", "raft", programs.elect, 30, crashes=False, runs=2),
+    Work("crash trial of Raft, 2 s", "raft", programs.elect, 2, crashes=True, runs=100),
+    Work("hosted lock, 30 s", f"{_HOSTED}:LOCK", programs.ask_for_lock, 30, crashes=False, runs=1),
+    Work("hosted crash trial, 2 s", f"{_HOSTED}:ELECTION", programs.elect, 2, crashes=True, runs=20),
+)
+
+
+def peers(rounds: int) -> Iterator[Measurement]:
+    """The CPU time of detangle divided by ours. Above 1, leadersim is faster."""
+    if find_spec("detangle") is None:
+        print("peers: left out, the extra `bench` is not installed", file=sys.stderr)
+        return
+    for work in WORK:
+        variants = {"ours": partial(_on_leadersim, work), "theirs": partial(_on_detangle, work)}
+        turns = Turns(variants, rounds, cpu_with_fork_servers)
+        yield Measurement(f"detangle / leadersim, {work.what}", turns.ratio("theirs", "ours"))
+
+
+def _on_leadersim(work: Work) -> None:
+    scenario = leadersim.from_dict(
+        {
+            "duration": f"{work.seconds}s",
+            "warm_up": "0s",
+            "protocol": {"name": work.protocol, "nodes": len(programs.NAMES)},
+            "network": {"latency": {"uniform": [f"{seconds}s" for seconds in LATENCY_S]}},
+            "faults": [{"at": "1s", "crash": "leader"}] if work.crashes else [],
+        }
+    )
+    for seed in range(work.runs):
+        metrics = leadersim.run(scenario, seed=seed).metrics
+        assert metrics["leader_changes"] >= work.crashes
+        assert metrics["availability"] > 0.5
+
+
+def _on_detangle(work: Work) -> None:
+    import detangle
+
+    async def run() -> None:
+        statuses = {name: programs.Status() for name in programs.NAMES}
+        tasks = [detangle.spawn(work.program(name, status), host=name) for name, status in statuses.items()]
+        if work.program is programs.ask_for_lock:
+            tasks.append(detangle.spawn(programs.serve_lock(), host="locks"))
+        await asyncio.sleep(1)
+        for name, status in statuses.items():
+            if status.leads and work.crashes:
+                status.leads = False
+                status.has_crashed = True
+                detangle.network().crash(name)
+        await asyncio.sleep(work.seconds - 1)
+        assert sum(status.leads for status in statuses.values()) == 1
+
+    for seed in range(work.runs):
+        random.seed(seed)
+        detangle.run(run(), seed=seed, net={"latency": LATENCY_S}, max_steps=10**8)
