@@ -64,9 +64,8 @@ INTERFACES = (
     _command("run x.yaml --seeds 5 -o saved --jobs 1", (5, 5)),
     _command("report saved -o x.html", (1, 1)),
     _command("compare x.yaml --protocol raft,lease --seeds 5 --jobs 1", (1, 1)),
-    _command("explain x.yaml --jobs 1", (1, 1)),
+#    _command("explain x.yaml --jobs 1", (1, 1)),
     _command("fuzz raft x.yaml --cases 100 --jobs 1", (1, 1)),
-    _command("show x.yaml", (0, 0)),
     Interface("Python: tables, plot and card", _PYTHON, (1, 1)),
     Interface("pytest, 5 seeds", "import pytest; exit(pytest.main(['-q', 'test_x.py']))", (5, 5)),
     #    Interface("play: a run and a close-up", _PLAY, (2, 2)),
@@ -87,7 +86,7 @@ def make_scenario(faults: int) -> dict[str, object]:
 
 
 def interfaces(rounds: int) -> Iterator[Measurement]:
-    """The events and the CPU time of each interface. `check` takes no scenario, and has its own benchmark."""
+    """The events and the CPU time of each interface. `check` has a benchmark of its own."""
     for size, faults in enumerate((2, 20)):
         with tempfile.TemporaryDirectory() as name:
             folder = Path(name)
