@@ -16,7 +16,7 @@ from analysis.grouping import group_by
 from analysis.render import Code
 from protocols.api import MS, Entry, NodeId, Reply, Request, label_of
 from protocols.common.tcp import Reset
-from sim.invariants.base import KINDS
+from sim.kinds import KINDS
 from sim.steps.execution import Execution, SentMessage, Step
 from sim.trace.wording import join_words
 

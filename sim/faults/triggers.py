@@ -45,7 +45,7 @@ EVENTS: dict[str, str] = {
     REQUEST_SENT: REQUEST_SENT,  # a hosted program sends a request; see `leadersim._addons.hosted.requests`
     **{kind: kind for kind in NOTES},  # what protocols report
 }
-"""Maps each event name in a scenario to its kind in `sim.kernel.recorder`."""
+"""Maps each event name in a scenario to its kind in `sim.kinds`."""
 
 _WITH_RECORD = ("saving", "saved")
 _MAY_LAST = ("leader_elected", "leader_serves")

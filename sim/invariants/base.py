@@ -15,7 +15,8 @@ from dataclasses import dataclass, field
 from functools import cache
 from typing import ClassVar, Generic, Protocol, TypeVar
 
-from protocols.api import NOTES, Entry, ReplicatedLog
+from protocols.api import Entry, ReplicatedLog
+from sim.kinds import check_kind
 
 REPORTS_MAX = 10
 """The maximum number of violations reported for one invariant in one run."""
@@ -24,28 +25,18 @@ Handler = Callable[..., None]
 Report = Callable[[str, tuple[str, ...], str], None]
 """Reports a violation: the invariant's name, the nodes involved and the evidence. The world adds the time."""
 
-KINDS: dict[str, tuple[str, ...]] = {
-    **NOTES,  # reported by the process when it happens, so before the next event of that node
-    "led": ("term",),  # a contender now considers itself leader
-    "followed": ("reason",),  # it no longer does
-    "service_led": ("term",),  # the same for the servers of a coordination service, in their own terms
-    "service_followed": ("reason",),
-    "started": ("incarnation",),
-    "crashed": (),  # the process ended, for any reason
-    "state_lost": (),  # see `StateLost`; the first argument is empty
-    "process_raised": ("exception", "place", "fatal"),  # a hosted program did not catch an exception
-    "store_write": ("node", "term", "accepted", "fenced"),  # a write; the first argument is the resource
-    "answered_leader": ("node", "term"),  # a leader's read; the first argument is the resource
-    "answered_client": ("term", "newest"),  # newest: the highest term to have replied before the request
-    "decided": ("index", "entry"),  # from `History`: committed by a leader, or before any other node
-}
-"""The kinds of event and their values. A handler is called as `handler(node, *values)`."""
-
 
 @cache
 def list_handled_kinds(cls: type) -> tuple[str, ...]:
-    """Return the kinds of event that a checker handles. The handler of `led` is the method `on_led`."""
-    return tuple(kind for kind in KINDS if hasattr(cls, f"on_{kind}"))
+    """Return the kinds of event that a checker handles. The handler of `led` is the method `on_led`.
+
+    Raises:
+        ValueError: A method `on_<kind>` names no kind of event, so it would never be called.
+    """
+    kinds = tuple(name.removeprefix("on_") for name in dir(cls) if name.startswith("on_"))
+    for kind in kinds:
+        check_kind(kind, place=f"{cls.__name__}.on_{kind}: ")
+    return kinds
 
 
 class View(Protocol):
@@ -78,7 +69,7 @@ class View(Protocol):
 class Invariant:
     """A safety property that is checked event by event.
 
-    A subclass defines a method `on_<kind>` for each kind of event in `KINDS` that it needs. The first line of
+    A subclass defines a method `on_<kind>` for each kind in `sim.kinds` that it needs. The first line of
     its docstring is shown to users, and should state the property and its source. `appended` and `committed`
     events are filtered by `History`, which forwards only those that its fast path cannot verify. A subclass
     with state of its own is a dataclass whose fields have defaults.

@@ -1,16 +1,13 @@
 """Dispatches the events of a run to listeners, keeps its records, and computes its digest.
 
-Every event has a kind: a key of `protocols.api.NOTES`, a change of a node's state (led, followed,
-service_led, service_followed, started, crashed, paused, resumed), or one of saving, saved, effect, leading,
-released, write_confirmed, process_raised, narrated and run_ending. Invariants, fault triggers and the trace
-itself subscribe before the run. An event without listeners costs one dictionary lookup.
+Every event has one of the kinds in `sim.kinds`. Invariants, fault triggers and the trace itself subscribe
+before the run. An event without listeners costs one dictionary lookup.
 """
 
 from __future__ import annotations
 
 import struct
 import zlib
-from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import fields, is_dataclass
 from functools import lru_cache
@@ -21,6 +18,7 @@ from typing import Any, Literal
 from protocols.api import NOTES
 from sim.kernel.kernel import Kernel
 from sim.kernel.lazy_table import LazyTable
+from sim.kinds import check_kind
 from sim.trace.records import (
     FsyncCompleted,
     Narrated,
@@ -36,6 +34,16 @@ Level = Literal["off", "digest", "summary", "full"]
 LEVELS: tuple[Level, ...] = ("off", "digest", "summary", "full")
 Listener = Callable[..., None]
 Listeners = dict[str, list[Listener]]
+
+
+def make_listeners() -> Listeners:
+    """Return a table of listeners by kind of event. It refuses an unknown kind, to listen or to emit."""
+
+    def begin_list(kind: str) -> list[Listener]:
+        check_kind(kind)
+        return []
+
+    return LazyTable(begin_list)
 
 
 class Digest:
@@ -116,7 +124,7 @@ class Trace:
             kernel.checks.append(self.digest.flush)
         self.events: list[Record] = []
         self.details: list[Record] | None = [] if level in ("summary", "full") else None
-        self.listeners: Listeners = defaultdict(list)
+        self.listeners = make_listeners()
         self.observer: Callable[[Record], None] | None = None  # called after each trace event
         self._by_node = LazyTable(self._make_node_listeners)
 

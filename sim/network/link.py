@@ -157,7 +157,7 @@ class Arrival:
         self._code = code_of(f"{source}>{target.name}")
         self._digest = trace.digest
         self._counts_bytes = costs.weigh and trace.level != "off"
-        self._announces = bool(trace.listeners.get("received"))
+        self._announces = bool(trace.listeners["received"])
         self._is_observed = self._counts_bytes or self._announces or trace.level == "full"
         self._on_delay = on_delay
 

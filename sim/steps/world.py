@@ -2,7 +2,7 @@
 
 from __future__ import annotations
 
-from collections import Counter, defaultdict, deque
+from collections import Counter, deque
 from collections.abc import Callable, Iterator, Mapping, Sequence
 from contextlib import contextmanager
 from dataclasses import dataclass, field
@@ -16,6 +16,7 @@ from sim.guarantees.conditions import Conditions
 from sim.guarantees.guarantees import counts_in_steps
 from sim.guarantees.old_leaders import OldLeaders
 from sim.kernel.kernel import Livelock
+from sim.kernel.recorder import make_listeners
 from sim.nodes.handlers import check_handlers, check_ignored, check_unchanged, on_class
 from sim.nodes.terms import Terms, check_term
 
@@ -85,7 +86,7 @@ class StepWorld:
         self._starts: Counter[NodeId] = Counter()
         self.terms = Terms()
         self._service_terms = Terms()
-        self._listeners: defaultdict[str, list[Callable[..., None]]] = defaultdict(list)
+        self._listeners = make_listeners()
         self.conditions = Conditions(spec, parameters)
         self.conditions.watch(self.listen, self.roles, lambda node: node in self.leading)
         self.old_leaders = OldLeaders(spec, parameters, group, partial(counts_in_steps, self.conditions))

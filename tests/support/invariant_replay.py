@@ -15,7 +15,7 @@ from sim.invariants import attach
 from sim.invariants.base import Handler, Invariant
 
 Event = tuple[Any, ...]
-"""A kind, the node, and the values of that kind (`sim.invariants.base.KINDS`).
+"""A kind, the node, and the values of that kind (`sim.kinds.KINDS`).
 
 Five more kinds are for tests. `disk` (entries, first_index) is what a node has on its disk from now on; else
 what it appends is durable at once. `compacted` (first_index) drops what is below that index from its log.

@@ -146,7 +146,7 @@ class SocketEndpoint:
         self.peer_port = peer_port
         node = self.stack.host._node
         self.joined_ns = node.now
-        if connection.opener and node.trace.listeners.get(REQUEST_SENT):
+        if connection.opener and node.trace.listeners[REQUEST_SENT]:
             self.requests = PendingRequests(node, connection)
         self.apply_options()
 
