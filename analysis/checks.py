@@ -57,7 +57,8 @@ from sim.trace.expectation import (
     probability_of,
     split_percentile,
 )
-from sim.trace.records import LOST_COMMIT, FaultStarted, HiddenProblem, ReadsChecked, Violated
+from sim.trace.records import FaultStarted, HiddenProblem, ReadsChecked, Violated
+from sim.trace.rules import LOST_COMMIT
 
 Outcome = Literal["failed", "unknown", "ok"]
 OUTCOMES: tuple[Outcome, ...] = ("failed", "unknown", "ok")

@@ -23,7 +23,6 @@ from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, viola
 from protocols.api import SECOND
 from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (
-    LOST_COMMIT,
     AnomalyDetected,
     ErrorLogged,
     LinksCut,
@@ -36,6 +35,7 @@ from sim.trace.records import (
     Violated,
     WriteReachedStore,
 )
+from sim.trace.rules import LOST_COMMIT
 from sim.workloads.registry import BUILT_IN
 
 ANOMALY_CODES = {anomaly_metric(anomaly): code for anomaly, code in CODE_OF_ANOMALY.items()}

@@ -12,7 +12,7 @@ from analysis import reading
 from analysis.combination import combine
 from analysis.result import Result
 from analysis.sweep import Sweep
-from leadersim._arguments import checked
+from leadersim._arguments.checks import checked
 from leadersim._run.drawing import draw
 from sim.interface import one_call
 from sim.syntax.trust import Trusted

@@ -10,7 +10,7 @@ from sim.faults.admin import Campaign as _Campaign
 from sim.faults.admin import DeleteLock as _DeleteLock
 from sim.faults.admin import Members as _Members
 from sim.faults.admin import Transfer as _Transfer
-from sim.faults.base import ActiveFault as ActiveFault
+from sim.faults.active_fault import ActiveFault as ActiveFault
 from sim.faults.base import Fault as Fault
 from sim.faults.disk_and_clock import ClockFault as _ClockFault
 from sim.faults.disk_and_clock import DiskFault as _DiskFault

@@ -61,14 +61,8 @@ from protocols.api import (
 from protocols.common.image import Image
 from protocols.common.randomness import Random
 from protocols.common.script import Call, Script, ScriptRunner, Sleep
-from protocols.lease.base import (
-    Contender,
-    RequestId,
-    assume_bounds,
-    contender_role,
-    server_role,
-    shorten_for_drift,
-)
+from protocols.lease.base import Contender, RequestId, contender_role, server_role
+from protocols.lease.settings import assume_bounds, shorten_for_drift
 from protocols.quorum_rules import ClusterView, ElectionBlocked, NoQuorum, QuorumRules
 from protocols.registry import get, names, register
 from sim.workloads.client import Client, workload

@@ -29,7 +29,6 @@ from analysis.measures.timeline import Interval, Timeline, overlap_ns, total_ns
 from protocols.api import SECOND
 from sim.trace.expectation import VIOLATION_PREFIX, MetricInfo, MetricUnit
 from sim.trace.records import (
-    LOST_COMMIT,
     AnomalyDetected,
     BecameLeader,
     Campaigned,
@@ -38,6 +37,7 @@ from sim.trace.records import (
     Violated,
     WritePending,
 )
+from sim.trace.rules import LOST_COMMIT
 from sim.trace.run_data import Run
 from sim.workloads.registry import BUILT_IN, LOST_WRITE_PERIOD
 

@@ -41,16 +41,8 @@ from analysis.measures.outage_reasons import OutageReason, find_reason, is_obstr
 from analysis.measures.released_locks import LockRelease, find_releases
 from analysis.measures.succession import Leader, Replacement, Succession
 from sim.trace.cluster_state import ClusterState
-from sim.trace.records import (
-    BecameLeader,
-    FaultStarted,
-    LeadershipChecked,
-    Record,
-    Resumed,
-    find_end_of_watch_ns,
-    find_last_fault_change_ns,
-    get_start,
-)
+from sim.trace.records import BecameLeader, FaultStarted, LeadershipChecked, Record, Resumed, get_start
+from sim.trace.rules import find_end_of_watch_ns, find_last_fault_change_ns
 
 Interval = tuple[int, int]
 """A start and an end in nanoseconds. The end is not part of it."""

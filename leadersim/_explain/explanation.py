@@ -12,7 +12,7 @@ from analysis.render import Answer, Displayable, Finding, html, markdown
 from analysis.replay_command import ReplayCommand
 from analysis.result import Result
 from analysis.verdict import HasVerdict
-from leadersim._arguments import Overrides, Source, checked
+from leadersim._arguments.checks import Overrides, Source, checked
 from leadersim._cases.editing import Case
 from leadersim._explain import screen
 from leadersim._explain.ablation import diagnose

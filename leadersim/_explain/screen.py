@@ -38,7 +38,7 @@ from protocols.api import SECOND, effective_fields
 from sim.interface import is_command_line
 from sim.invariants import PROPERTIES
 from sim.scenario import Scenario
-from sim.scenario.loading import parse_path
+from sim.scenario.overrides import parse_path
 from sim.trace.wording import join_words
 
 CHECKING_SEEDS = 300

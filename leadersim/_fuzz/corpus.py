@@ -32,7 +32,8 @@ from sim.interface import Argument, trusts_links
 from sim.rng.streams import Stream
 from sim.scenario import Scenario
 from sim.scenario.components import ProtocolBlock
-from sim.scenario.loading import build, find, library, read_document
+from sim.scenario.finding import find, library
+from sim.scenario.loading import build, read_document
 from sim.scenario.model import VERSION, write_warm_up
 from sim.shell import find_modules
 from sim.steps.file import COUNTEREXAMPLE, find_defaults, has_steps

@@ -6,8 +6,9 @@ from collections.abc import Iterator, Set
 
 from analysis.formatting import format_duration
 from leadersim._fuzz.evidence import RECOVERY, Evidence
+from leadersim._fuzz.families import FuzzTarget
 from leadersim._fuzz.random_parameters import ParameterSampler
-from leadersim._fuzz.search import FuzzStats, FuzzTarget
+from leadersim._fuzz.search import FuzzStats
 from leadersim._fuzz.service_results import Coverage
 from protocols.api import SECOND, Assumptions, ProtocolSpec
 from sim.guarantees.assumptions import PPB_PER_PPM, ratio, strictest_assumptions

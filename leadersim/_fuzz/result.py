@@ -27,7 +27,9 @@ from analysis.render import (
     Table,
 )
 from analysis.verdict import HasVerdict
-from leadersim._fuzz.search import CASES_MIN, WORK, Counterexample, FuzzStats, FuzzTarget
+from leadersim._fuzz.budget import WORK
+from leadersim._fuzz.families import Counterexample, FuzzTarget
+from leadersim._fuzz.search import CASES_MIN, FuzzStats
 from leadersim._fuzz.service_results import Coverage, Failure
 from leadersim._run.current_test import current_test
 from leadersim._steps.replay import Replay

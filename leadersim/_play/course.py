@@ -16,7 +16,7 @@ import yaml
 
 import protocols
 import sim
-from sim.scenario.loading import folder
+from sim.scenario.finding import folder
 
 _PACKAGES = {
     "leadersim": Path(__file__).parents[1],

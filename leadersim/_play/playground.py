@@ -39,7 +39,7 @@ from protocols.api import MS, SECOND
 from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
 from sim.scenario import Fault, Scenario
-from sim.scenario.loading import folder, library
+from sim.scenario.finding import folder, library
 from sim.scenario.model import write_warm_up
 from sim.syntax.quantities import write_duration
 from sim.syntax.times import is_time_of_day, write_time_of_day

@@ -16,7 +16,8 @@ from typing import Any
 
 from analysis.measures.metrics import METRICS
 from analysis.render import Finding
-from leadersim._arguments import Overrides, Source, checked, settings, write_with_units
+from leadersim._arguments.checks import Overrides, Source, checked
+from leadersim._arguments.values import settings, write_with_units
 from leadersim._run.replay_command import shortest
 from leadersim._run.rules import as_settings, finding_of, rules_broken_by
 from leadersim.config import Scenario
@@ -34,7 +35,9 @@ from sim.errors import ScenarioError, UserError, reject_input
 from sim.interface import is_command_line
 from sim.run import topology_of
 from sim.scenario import model
-from sim.scenario.loading import build, find, parse_path, read_document
+from sim.scenario.finding import find
+from sim.scenario.loading import build, read_document
+from sim.scenario.overrides import parse_path
 from sim.syntax import yaml_document
 from sim.syntax.python_values import name_protocol, of_mapping
 from sim.syntax.quantities import write_duration

@@ -26,28 +26,25 @@ from protocols.api import (
 from protocols.common.image import Image
 from protocols.common.script import Script, Sleep
 from protocols.common.validation import seconds
-from protocols.lease.base import (
+from protocols.lease.base import RequestId, clock_of, contender_role, server_role
+from protocols.lease.connections import TcpContender, TcpServer
+from protocols.lease.settings import (
     CLOCKS,
     VALIDITY,
-    RequestId,
     assume_bounds,
     check_fraction,
     check_renew_fraction,
     check_renewal,
     clock_must_not_step,
-    clock_of,
-    contender_role,
     derive_timers,
     hold_for_parameter,
     latency_rules,
     pause_bound_parameter,
     rate_bound_parameter,
     release_on_stop_parameter,
-    server_role,
     shorten_for_drift,
     unsafe_parameter,
 )
-from protocols.lease.connections import TcpContender, TcpServer
 
 
 @dataclass(frozen=True, slots=True)

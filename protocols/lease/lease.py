@@ -31,24 +31,22 @@ from protocols.api import (
 )
 from protocols.common.image import Image
 from protocols.common.script import Script, Sleep
-from protocols.lease.base import (
+from protocols.lease.base import RequestId, contender_role, server_role
+from protocols.lease.connections import TcpContender, TcpServer
+from protocols.lease.settings import (
     VALIDITY,
-    RequestId,
     assume_bounds,
     check_fraction,
     check_renewal,
-    contender_role,
     derive_timers,
     hold_for_parameter,
     latency_rules,
     pause_bound_parameter,
     rate_bound_parameter,
     release_on_stop_parameter,
-    server_role,
     shorten_for_drift,
     unsafe_parameter,
 )
-from protocols.lease.connections import TcpContender, TcpServer
 
 
 @dataclass(frozen=True, slots=True)

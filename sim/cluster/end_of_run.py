@@ -10,15 +10,8 @@ from protocols.common.tcp import MAXIMUM_RTO
 from sim.kernel.kernel import LONG_AGO_NS
 from sim.nodes.clock import BILLION
 from sim.trace.cluster_state import ClusterState
-from sim.trace.records import (
-    BecameLeader,
-    LostLeadership,
-    ReadyToServe,
-    Record,
-    find_end_of_watch_ns,
-    find_last_fault_change_ns,
-    get_start,
-)
+from sim.trace.records import BecameLeader, LostLeadership, ReadyToServe, Record, get_start
+from sim.trace.rules import find_end_of_watch_ns, find_last_fault_change_ns
 from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:

@@ -49,7 +49,7 @@ def ratio(ppb: int) -> str:
     return f"{ppb / 1e7:g}%" if ppb >= 1_000_000 else f"{ppb / 1000:g}ppm"
 
 
-def format_duration(duration_ns: int) -> str:
+def write_rounded_duration(duration_ns: int) -> str:
     """Format a duration with four significant digits."""
     resolution_ns = 10 ** max(0, len(str(duration_ns)) - 4)
     return write_duration(duration_ns, "s" if duration_ns >= SECOND else "ms", resolution_ns)

@@ -10,7 +10,7 @@ from dataclasses import dataclass
 from typing import TYPE_CHECKING
 
 from protocols.api import Assumptions
-from sim.guarantees.assumptions import PPB_PER_PPM, format_duration, ratio
+from sim.guarantees.assumptions import PPB_PER_PPM, ratio, write_rounded_duration
 from sim.trace.records import BoundMeasured, BrokenAssumption
 from sim.trace.wording import join_words
 
@@ -164,7 +164,7 @@ class Bounds:
 
     def _describe(self, bound: Bound, measured: int, where: str) -> str:
         assert bound.assumed is not None
-        show = ratio if bound.name == "clock_rate" else format_duration
+        show = ratio if bound.name == "clock_rate" else write_rounded_duration
         protocol = self._world.protocol.name
         excess = show(measured - bound.assumed)
         meaning = _MEANINGS[bound.name].format(where)

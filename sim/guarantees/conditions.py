@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Callable, Container, Iterator, Sequence
 
 from protocols.api import ProtocolSpec
-from sim.guarantees.assumptions import format_duration
+from sim.guarantees.assumptions import write_rounded_duration
 from sim.guarantees.lost_renewals import watch_lost_renewals
 from sim.invariants.registry import Listen
 from sim.trace.records import BrokenAssumption
@@ -73,7 +73,9 @@ class Conditions:
     def _on_reply_late(self, node: str, property: str, round_trip_ns: int) -> None:
         # Only the first reason is kept, so a reply that must be tolerated may not take its place.
         if self._tolerated_delay_ns is None or round_trip_ns > 2 * self._tolerated_delay_ns:
-            self._on_condition_broken(node, property, f"waited {format_duration(round_trip_ns)} for a reply")
+            self._on_condition_broken(
+                node, property, f"waited {write_rounded_duration(round_trip_ns)} for a reply"
+            )
 
     def _on_crashed(self, node: str, nodes: Container[str]) -> None:
         if node in nodes:

@@ -9,7 +9,7 @@ from __future__ import annotations
 from typing import TYPE_CHECKING
 
 from sim.invariants.registry import OF_LIVENESS
-from sim.trace.records import LOST_COMMIT
+from sim.trace.rules import LOST_COMMIT
 
 if TYPE_CHECKING:
     from sim.world import World

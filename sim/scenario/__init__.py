@@ -10,7 +10,7 @@ from __future__ import annotations
 
 from sim.errors import ScenarioError
 from sim.faults import Fault
-from sim.scenario.loading import find, library
+from sim.scenario.finding import find, library
 from sim.scenario.model import Scenario
 
 __all__ = ["Fault", "Scenario", "ScenarioError", "find", "library"]

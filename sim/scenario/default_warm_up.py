@@ -36,7 +36,7 @@ def choose_default_warm_up(scenario: Scenario, document: Document) -> int | Lite
     Raises:
         ScenarioError: The scenario could mean either.
     """
-    if scenario.schema_version == 2 or not scenario.faults:
+    if not scenario.faults:
         return 0
     ambiguity = next(_find_ambiguities(scenario), None)
     if ambiguity is None:

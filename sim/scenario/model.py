@@ -40,8 +40,6 @@ from sim.trace.expectation import MetricInfo
 
 VERSION = 3
 """The version of the scenario format."""
-OLDEST_VERSION = 2
-"""The oldest version that is still read. It differs only in having no warm-up by default."""
 DEFAULT_NAME = "scenario"
 NAME_MAX = 100
 SEED_MAX = (1 << 64) - 1
@@ -219,8 +217,8 @@ class Scenario(Model):
     schema_version: int = Field(
         VERSION,
         alias="schema",
-        description="version of the file format; in version 2, `warm_up` defaults to 0s",
-        json_schema_extra={"enum": [OLDEST_VERSION, VERSION]},
+        description="version of the file format",
+        json_schema_extra={"enum": [VERSION]},
     )
     name: str = Field(
         DEFAULT_NAME,
@@ -326,8 +324,8 @@ class Scenario(Model):
             raise ValueError(
                 f"found version {value}, newer than {VERSION}: this file needs a newer leadersim"
             )
-        if value < OLDEST_VERSION:
-            raise ValueError(f"found version {value}, expected {OLDEST_VERSION} or {VERSION}")
+        if value < VERSION:
+            raise ValueError(f"found version {value}, expected {VERSION}")
         return value
 
     @field_validator("name", mode="before")

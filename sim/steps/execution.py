@@ -68,21 +68,20 @@ Command = Literal[
     "resign",
     "recover",
 ]
-Action = (
-    Literal[
-        "receive",
-        "timer",
-        "repeat",
-        "before_timer",
-        "wait",
-        "wall_clock",
-        "request",
-        "transfer",
-        "members",
-        "disconnect",
-    ]
-    | Command
-)
+ValueAction = Literal[
+    "receive",
+    "timer",
+    "repeat",
+    "before_timer",
+    "wait",
+    "wall_clock",
+    "request",
+    "transfer",
+    "members",
+    "disconnect",
+]
+"""The actions that take a value. In a file, each is a key of a step, and a `Command` follows `do`."""
+Action = ValueAction | Command
 
 
 class Step(NamedTuple):

@@ -5,7 +5,7 @@ from __future__ import annotations
 from collections.abc import Iterator, Mapping
 from dataclasses import asdict
 from pathlib import Path
-from typing import Annotated, Literal, Self
+from typing import Annotated, Literal, Self, get_args
 
 from pydantic import Field, ValidationInfo, field_validator, model_validator
 
@@ -13,7 +13,7 @@ from protocols.api import ChangeMembers, ProtocolSpec
 from sim.guarantees.assumptions import PPB_PER_PPM, strictest_assumptions
 from sim.invariants import PROPERTIES
 from sim.scenario.components import Protocol, ProtocolBlock
-from sim.steps.execution import Action, Command, Execution, Setup, Step
+from sim.steps.execution import Command, Execution, Setup, Step, ValueAction
 from sim.syntax.base import (
     Context,
     ConvertAfterValidation,
@@ -26,18 +26,7 @@ from sim.syntax.base import (
 from sim.syntax.mistakes import Mistake
 from sim.syntax.quantities import write_duration
 
-_ACTIONS: tuple[Action, ...] = (
-    "receive",
-    "timer",
-    "repeat",
-    "before_timer",
-    "wait",
-    "wall_clock",
-    "request",
-    "transfer",
-    "members",
-    "disconnect",
-)
+_ACTIONS: tuple[ValueAction, ...] = get_args(ValueAction)
 
 
 COUNTEREXAMPLE = "counterexample"

@@ -72,10 +72,9 @@ class OtherForm(WrongValue):
 class WrongKey(BadKey):
     """The value belongs at the path `meant` in the same mapping, or nowhere if that is empty."""
 
-    def __init__(self, message: str, *meant: str, is_accepted: bool = False) -> None:
+    def __init__(self, message: str, *meant: str) -> None:
         super().__init__(message)
         self.meant = meant
-        self.is_accepted = is_accepted
 
 
 def suggest_value(problem: str, found: object, meant: object) -> WrongValue:

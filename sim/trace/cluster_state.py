@@ -20,7 +20,6 @@ from __future__ import annotations
 from collections.abc import Collection, Container
 
 from sim.trace.records import (
-    LOST_COMMIT,
     BecameLeader,
     BecameServerLeader,
     Crashed,
@@ -45,6 +44,7 @@ from sim.trace.records import (
     StateLost,
     Violated,
 )
+from sim.trace.rules import LOST_COMMIT
 
 DISTURBANCES = frozenset({
     Started, Crashed, Paused, Resumed, DiskBlocked, LinksCut, LinksHealed, FaultStarted, FaultEnded,

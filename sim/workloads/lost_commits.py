@@ -7,7 +7,8 @@ from collections import defaultdict
 from typing import TYPE_CHECKING
 
 from protocols.api import ReplicatedLog, Request
-from sim.trace.records import LOST_COMMIT, AnomalyDetected, AnomalyTotal, StateLost, Violated
+from sim.trace.records import AnomalyDetected, AnomalyTotal, StateLost, Violated
+from sim.trace.rules import LOST_COMMIT
 
 if TYPE_CHECKING:
     from sim.world import World

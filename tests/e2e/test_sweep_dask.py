@@ -22,7 +22,7 @@ from typing import Any
 import pytest
 
 import leadersim as api
-from leadersim._sweep import dispatch, pools
+from leadersim._sweep import dask_pool, dispatch, pools
 from tests.addons.library import specs
 from tests.e2e.sweeping import TOY, content, environment, wait_until
 from tests.support.paths import ROOT
@@ -103,14 +103,14 @@ def toy(tmp_path: Path) -> Path:
 
 def before_call(number: int, action: Callable[[Any], object], monkeypatch: pytest.MonkeyPatch) -> None:
     """Act on the pool just before it gets this call, and make the chunks small."""
-    calls, submit = count(1), pools.DaskPool.call
+    calls, submit = count(1), dask_pool.DaskPool.call
 
     def call(*arguments: Any) -> Any:
         if next(calls) == number:
             action(arguments[0])
         return submit(*arguments)
 
-    monkeypatch.setattr(pools.DaskPool, "call", call)
+    monkeypatch.setattr(dask_pool.DaskPool, "call", call)
     monkeypatch.setattr(dispatch, "TARGET_S", 0.01)
 
 
@@ -239,8 +239,8 @@ def test_a_scheduler_without_workers_or_an_answer_is_refused(
 ) -> None:
     """Port 9 is the discard service, where nobody is."""
     cluster.scale(0)
-    monkeypatch.setattr(pools, "PATIENCE_S", 0.5 if address else 2)
-    monkeypatch.setattr(pools, "FIRST_WORKER_S", 2)
+    monkeypatch.setattr(dask_pool, "PATIENCE_S", 0.5 if address else 2)
+    monkeypatch.setattr(dask_pool, "FIRST_WORKER_S", 2)
     done = leadersim("run", toy, "--seeds", "9", "--scheduler", address or cluster.file)
 
     assert (done.returncode, done.stdout) == (2, "")

@@ -14,7 +14,7 @@ import pytest
 
 import leadersim
 from leadersim import Scenario, config, faults
-from leadersim._arguments import CHECKS
+from leadersim._arguments.checks import CHECKS
 from leadersim.config import Raft
 from leadersim.errors import UserError
 from sim.faults import FAULTS

@@ -17,7 +17,7 @@ from leadersim._cli.commands.show import show
 from leadersim._explain.mitigations import mitigations
 from protocols import registry
 from sim.errors import ScenarioError
-from sim.scenario.loading import names
+from sim.scenario.finding import names
 from tests.support.paths import ROOT
 
 

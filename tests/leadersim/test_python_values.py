@@ -17,7 +17,7 @@ import pytest
 from scipy import stats
 
 import leadersim
-from leadersim._arguments import CHECKS
+from leadersim._arguments.checks import CHECKS
 from leadersim.config import Network, Raft
 from leadersim.errors import ScenarioError, UserError
 from leadersim.examples import raft

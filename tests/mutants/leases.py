@@ -23,13 +23,9 @@ from protocols.classic.lock_server import (
     RenewReply,
 )
 from protocols.common.script import Script, Sleep
-from protocols.products.kubernetes import (
-    KubernetesParameters,
-    LeaderElectionRecord,
-    LeaderElector,
-    StoredLease,
-    UpdateLease,
-)
+from protocols.products.kubernetes.contender import LeaderElector
+from protocols.products.kubernetes.messages import LeaderElectionRecord, StoredLease, UpdateLease
+from protocols.products.kubernetes.parameters import KubernetesParameters
 from tests.support.lease import Outcome, outcome, world_of
 
 Anomaly = Callable[[Outcome], bool]

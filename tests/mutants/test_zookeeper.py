@@ -36,7 +36,8 @@ from protocols.zookeeper.server import Follower, Leader, Learner
 from protocols.zookeeper.tree import DataTree, Outcome, SessionTracker
 from sim.cluster.topology import Topology
 from sim.run import build
-from sim.trace.records import BecameLeader, Violated, find_end_of_watch_ns
+from sim.trace.records import BecameLeader, Violated
+from sim.trace.rules import find_end_of_watch_ns
 from tests.support.zab import Looking
 from tests.support.zookeeper import Desk
 

@@ -8,7 +8,7 @@ from pathlib import Path
 import pytest
 
 from sim.scenario import find, library
-from sim.scenario.loading import folder, names
+from sim.scenario.finding import folder, names
 from tests.support.paths import DOCUMENTS, ROOT
 from tests.support.scenarios import TEST_SCENARIOS
 

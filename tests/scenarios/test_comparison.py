@@ -13,7 +13,7 @@ import pytest
 import yaml
 
 import leadersim
-from leadersim._arguments import Protocol
+from leadersim._arguments.checks import Protocol
 from tests.support.paths import ROOT
 
 THREE = ["raft", "lease", "zookeeper"]

@@ -11,7 +11,7 @@ import pytest
 
 from leadersim import run
 from protocols.api import SECOND
-from protocols.lease.base import shorten_for_drift
+from protocols.lease.settings import shorten_for_drift
 
 TTL_S = 5
 BOUND = 0.01

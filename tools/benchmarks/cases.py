@@ -23,7 +23,9 @@ from typing import Any
 from unittest.mock import patch
 
 import leadersim
-from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits
+from leadersim._fuzz.budget import SearchLimits
+from leadersim._fuzz.families import FuzzTarget
+from leadersim._fuzz.search import FuzzSearch, FuzzStats
 from leadersim._play.playground import shipped
 from leadersim._play.server import PlayServer
 from leadersim._run.loading import from_dict

@@ -74,7 +74,7 @@ INTERFACES = (
 
 def make_scenario(faults: int) -> dict[str, object]:
     """Return five nodes of Raft with a workload, whose leader crashes or is partitioned every 20 s."""
-    kinds = [{"crash": "leader"}, {"partition": ["leader", "others"]}]
+    kinds: list[dict[str, object]] = [{"crash": "leader"}, {"partition": ["leader", "others"]}]
     return {
         "schema": 3,
         "duration": f"{20 * faults}s",

@@ -8,13 +8,13 @@ from concurrent.futures import Future
 from heapq import heappop, heappush
 from typing import TypeVar
 
-from leadersim._sweep.pools import _Workers
+from leadersim._sweep.pools import WorkerPool
 
 A = TypeVar("A")
 B = TypeVar("B")
 
 
-class ModelledPool(_Workers):
+class ModelledPool(WorkerPool):
     """Makes each call in this process, and calculates from its CPU time when a worker would have finished it.
 
     The model shows how long workers stand idle. It leaves out their start, and the caller's own work.

@@ -9,10 +9,11 @@ from __future__ import annotations
 import asyncio
 import random
 import sys
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import partial
 from importlib.util import find_spec
+from typing import Any
 
 import leadersim
 from tools.benchmarks import programs
@@ -64,7 +65,7 @@ def _on_leadersim(work: Work) -> None:
         }
     )
     for seed in range(work.runs):
-        metrics = leadersim.run(scenario, seed=seed).metrics
+        metrics: Mapping[str, Any] = leadersim.run(scenario, seed=seed).metrics
         assert metrics["leader_changes"] >= work.crashes
         assert metrics["availability"] > 0.5
 

@@ -12,10 +12,10 @@ from typing import TYPE_CHECKING, Any
 from filelock import FileLock
 
 from protocols.api import Group, Host, ProtocolSpec, Role, parameter
-from protocols.products import kubernetes
 from protocols.products.etcd.cluster import ClusterParameters, check_timers
 from protocols.products.hashicorp.servers import LIBRARY, LibraryParameters
-from protocols.products.kubernetes import KubernetesParameters
+from protocols.products.kubernetes.parameters import KubernetesParameters
+from protocols.products.kubernetes.parameters import check as check_kubernetes
 from protocols.quorum_rules import QuorumRules
 from protocols.raft.parameters import inherit
 from sim.errors import UserError
@@ -110,7 +110,7 @@ def _check_hashicorp(settings: Hashicorp) -> Iterator[str]:
 
 def _check_client_go(settings: ClientGo) -> Iterator[str]:
     timers = settings.lease_duration, settings.renew_deadline, settings.retry_period
-    return kubernetes.check(KubernetesParameters(settings.nodes, *timers))
+    return check_kubernetes(KubernetesParameters(settings.nodes, *timers))
 
 
 def _quorum_rules(parameters: object) -> QuorumRules:

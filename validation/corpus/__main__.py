@@ -11,7 +11,9 @@ import re
 from pathlib import Path
 
 from leadersim._cases.oracle import judge
-from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits, first_case
+from leadersim._fuzz.budget import SearchLimits
+from leadersim._fuzz.families import FuzzTarget
+from leadersim._fuzz.search import FuzzSearch, FuzzStats, first_case
 from leadersim._steps.replay import Replayer, load_steps
 from leadersim._sweep.pools import Pool
 from sim.steps.file import has_steps

@@ -14,7 +14,9 @@ import sys
 import time
 from pathlib import Path
 
-from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits, first_case
+from leadersim._fuzz.budget import SearchLimits
+from leadersim._fuzz.families import FuzzTarget
+from leadersim._fuzz.search import FuzzSearch, FuzzStats, first_case
 from leadersim._sweep.pools import cores, pool_for
 from sim.untrusted.files import write_text
 from tests.support.paths import ROOT

@@ -10,8 +10,9 @@ from operator import itemgetter
 from analysis.grouping import group_by
 from analysis.render import Answer, Block, Column, NextStep, Paragraph, Section, Table
 from leadersim._addons.check.symptoms import find_symptoms, symptoms, symptoms_in_file
-from leadersim._cli.commands.show import Item, Logs, quote_messages
+from leadersim._cli.commands.show import Logs, quote_messages
 from leadersim._cli.output.console import json_of, print_json, rendered
+from leadersim._cli.output.descriptions import Item
 from sim.errors import UserError
 from sim.untrusted.file_kinds import FileKind, mismatch
 from sim.untrusted.files import read_argument, text_of

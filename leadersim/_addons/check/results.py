@@ -31,7 +31,7 @@ from leadersim._addons.check.election import FileFinding, Options, ParsedFiles
 from leadersim._addons.check.readers import read
 from leadersim._addons.check.runner import ExperimentRunner
 from leadersim._addons.check.statements import join_settings, suggest_settings
-from leadersim._arguments import Overrides, checked
+from leadersim._arguments.checks import Overrides, checked
 from sim.interface import is_command_line, one_call
 from sim.shell import quoted
 from sim.syntax.quantities import positive_duration

@@ -16,7 +16,7 @@ from typing import TYPE_CHECKING, Any, cast, get_args
 from leadersim._addons.hosted import fork_server
 from leadersim._addons.hosted.servers.registry import Ensemble, server_kind
 from leadersim._addons.hosted.write_checker import is_function, own_writes
-from leadersim._arguments import checked
+from leadersim._arguments.checks import checked
 from protocols.api import SECOND, EmptyStorage, Group, Process, ProtocolSpec, Role, parameter
 from protocols.api.spec import Durability, Peers
 from sim.errors import NotSimulated, UserError

@@ -303,7 +303,7 @@ def _import(channel: Connection) -> list[str]:
 
     import sim.workloads.external_store  # noqa: F401
     from leadersim._addons.hosted import isolation, libpq, logged_errors, process, uncaught
-    from leadersim._addons.hosted.stdlib import files, patches, signals, sockets, threads, tls
+    from leadersim._addons.hosted.stdlib import files, multiplexing, patches, signals, sockets, threads, tls
 
     accuracy.load_general_limitations()  # otherwise each fork would parse a large YAML file again
     accuracy.load_protocols()
@@ -311,7 +311,7 @@ def _import(channel: Connection) -> list[str]:
     of_the_engine = set(sys.modules)  # the client does not notice changes to its own copies either
     sys.path[:], environment = channel.recv()
     os.environ.update(environment | FIXED_ENVIRONMENT)
-    standard_library = patches, threads, signals, sockets, tls, libpq, files
+    standard_library = patches, threads, signals, sockets, multiplexing, tls, libpq, files
     for part in (*standard_library, uncaught, logged_errors, process, isolation):
         part.install()
     patches.patch_imported_names()

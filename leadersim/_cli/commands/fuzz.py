@@ -33,7 +33,7 @@ from sim.untrusted.files import expand_home
 
 if TYPE_CHECKING:
     from leadersim._fuzz import FuzzResult
-    from leadersim._fuzz.search import Counterexample
+    from leadersim._fuzz.families import Counterexample
 
 
 @click.command()
@@ -128,9 +128,10 @@ def fuzz(
     and saves one counterexample for each cause.
     """
     from analysis.render import NextStep
+    from leadersim._fuzz.budget import SearchLimits
     from leadersim._fuzz.corpus import Corpus
     from leadersim._fuzz.fuzzer import fuzz_target, make_campaign
-    from leadersim._fuzz.search import SearchLimits, first_case
+    from leadersim._fuzz.search import first_case
     from leadersim.errors import SweepLost
     from sim.shell import find_modules
 

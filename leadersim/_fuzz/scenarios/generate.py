@@ -67,7 +67,7 @@ from leadersim._fuzz.scenarios.targeted_faults import (
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.api import Assumptions, ProtocolSpec, fields_of_kind
-from protocols.lease.base import PPM
+from protocols.lease.settings import PPM
 from protocols.testing import group_of
 from sim.faults.process import has_disk
 from sim.guarantees.assumptions import find_common_assumptions, strictest_assumptions

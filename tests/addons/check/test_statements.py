@@ -11,7 +11,8 @@ import leadersim
 from leadersim._addons.check.election import Options, ParsedFiles
 from leadersim._addons.check.readers import read
 from leadersim._addons.check.readers.programs import programs
-from protocols.products.kubernetes import PRESETS, KubernetesParameters, check
+from protocols.products.kubernetes.parameters import KubernetesParameters, check
+from protocols.products.kubernetes.spec import PRESETS
 from sim.errors import UserError
 from tests.addons.check import database_forms, kubernetes_forms
 from tests.addons.check.reader_forms import TEXTS

@@ -182,7 +182,7 @@ def example(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     """Let one file be the only example."""
     file = tmp_path / "toy.yaml"
     file.write_text("name: toy\ndescription: >\n  A leader\n  is paused.\n")
-    monkeypatch.setattr("sim.scenario.loading.names", lambda: {"basics/toy": file})
+    monkeypatch.setattr("sim.scenario.finding.names", lambda: {"basics/toy": file})
     return file
 
 

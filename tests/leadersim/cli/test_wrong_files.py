@@ -12,7 +12,7 @@ import leadersim
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit
 from leadersim.errors import ScenarioError
-from sim.scenario.loading import library
+from sim.scenario.finding import library
 from sim.untrusted.file_kinds import FileKind, detect_file_kind, mismatch
 from tests.addons.check.support import NOT_READ
 from tests.support.runs import RAFT_CRASH

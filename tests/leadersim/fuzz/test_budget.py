@@ -12,7 +12,7 @@ import pytest
 import leadersim
 from leadersim._cases.oracle import CaseFinding, Confirmation
 from leadersim._cli import status
-from leadersim._fuzz import fuzzer, search
+from leadersim._fuzz import budget, families, fuzzer, search
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from sim.errors import BusyLoop, NotSimulated
 from sim.kernel.run_limits import OutOfTime, time_limit
@@ -54,7 +54,7 @@ def test_an_endless_loop_of_a_service_is_refused_with_its_line() -> None:
 @pytest.mark.slow
 def test_a_hosted_test_case_is_cut_short_and_not_counted(monkeypatch: pytest.MonkeyPatch) -> None:
     """A test case of this service would take several seconds."""
-    monkeypatch.setattr(search, "OVERTIME_MIN_S", 0.3)
+    monkeypatch.setattr(budget, "OVERTIME_MIN_S", 0.3)
     result = leadersim.fuzz(f"{looping.__name__}:POLLING", seconds=0.1)
 
     assert result.stats.cases == 0
@@ -72,8 +72,8 @@ def test_an_unconfirmed_failure_is_inconclusive(
             raise OutOfTime
         return Confirmation(None)
 
-    monkeypatch.setattr(search, "confirmed", confirmed)
-    monkeypatch.setattr(search, "first_finding", lambda _: CaseFinding("convergence", "leaderless", 0))
+    monkeypatch.setattr(families, "confirmed", confirmed)
+    monkeypatch.setattr(families, "first_finding", lambda _: CaseFinding("convergence", "leaderless", 0))
 
     assert status(["fuzz", "bully", "--cases", "2", "--jobs", "1"]) == 3
     screen = capsys.readouterr().out
@@ -100,7 +100,7 @@ def test_a_counterexample_is_announced_and_saved_without_time_to_shrink_it(
 @pytest.mark.slow
 def test_the_default_search_ends_when_its_work_is_done(monkeypatch: pytest.MonkeyPatch) -> None:
     two_families = leadersim.fuzz("bully", cases=2 * GROUP_SIZE + 1).stats  # and the smallest cluster
-    monkeypatch.setattr(search, "WORK", two_families.work)
+    monkeypatch.setattr(budget, "WORK", two_families.work)
     monkeypatch.setattr(search, "CASES_MIN", 1)
 
     assert leadersim.fuzz("bully").stats.cases == two_families.cases

@@ -10,7 +10,7 @@ import pytest
 
 import leadersim
 from leadersim._cli.program import status
-from leadersim._fuzz import search
+from leadersim._fuzz import families, search
 from leadersim._fuzz.corpus import CACHE_VARIABLE
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim.examples import raft
@@ -94,14 +94,14 @@ def test_a_fault_of_the_user_is_trusted_only_in_a_given_scenario() -> None:
 
 def test_a_given_scenario_is_repeated_with_other_seeds(monkeypatch: pytest.MonkeyPatch) -> None:
     Path("own.yaml").write_text(OWN_FAULT)
-    seeds, run = set(), search._run
+    seeds, run = set(), families._run
 
     def note_seed(target: search.FuzzTarget, trial: Any) -> search.CaseOutcome:
         if "Stall" in str(trial.case):
             seeds.add(trial.case["seed"])
         return run(target, trial)
 
-    monkeypatch.setattr(search, "_run", note_seed)
+    monkeypatch.setattr(families, "_run", note_seed)
 
     first_batch = (search.BATCH - 1) * GROUP_SIZE + 1  # one family has only the smallest cluster
 
@@ -114,6 +114,6 @@ def test_saved_counterexamples_do_not_use_up_the_time(monkeypatch: pytest.Monkey
     found = fuzz(Forgetful)
     assert found.file is not None
     found.file.write_text(f"protocol: {found.protocol}\nduration: 5min\nfaults: [{{at: 0s, isolate: all}}]")
-    monkeypatch.setattr(search, "cpu_s", lambda: events() / 5000)
+    monkeypatch.setattr(families, "cpu_s", lambda: events() / 5000)
 
     assert fuzz(Forgetful, seconds=1).status == "fail"

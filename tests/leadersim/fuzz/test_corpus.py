@@ -17,7 +17,7 @@ from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.scenarios.generate import CaseGenerator
 from sim.errors import UserError
 from sim.rng.streams import Seed
-from sim.scenario.loading import library
+from sim.scenario.finding import library
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.records import Crashed
 from tests.support.faults import scenario

@@ -9,8 +9,9 @@ import pytest
 
 import leadersim
 from leadersim._fuzz.evidence import Evidence, collect_evidence
+from leadersim._fuzz.families import FuzzTarget
 from leadersim._fuzz.passed import describe_pass
-from leadersim._fuzz.search import FuzzStats, FuzzTarget
+from leadersim._fuzz.search import FuzzStats
 from leadersim.protocol import SECOND
 from sim.run import simulate
 

@@ -8,10 +8,11 @@ from dataclasses import dataclass, replace
 import pytest
 
 import leadersim
+from leadersim._fuzz.families import FuzzTarget, run_family
 from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.random_parameters import ParameterSampler, timeouts_of
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
-from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, run_family
+from leadersim._fuzz.search import FuzzSearch, FuzzStats
 from leadersim.examples import lease, raft
 from leadersim.protocol import SECOND, NodeId, parameter
 from protocols import registry

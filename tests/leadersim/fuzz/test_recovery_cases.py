@@ -8,7 +8,7 @@ import pytest
 
 import leadersim
 from leadersim._fuzz.evidence import measure_slowest_recovery
-from leadersim._fuzz.search import CaseOutcome, Family, FuzzTarget, run_family
+from leadersim._fuzz.families import CaseOutcome, Family, FuzzTarget, run_family
 from leadersim.examples import lease, raft
 from leadersim.protocol import SECOND, parameter
 from sim.syntax.quantities import duration

@@ -9,7 +9,8 @@ import pytest
 from leadersim._cases.oracle import Trial
 from leadersim._fuzz import search
 from leadersim._fuzz.corpus import Corpus
-from leadersim._fuzz.search import CaseOutcome, Family, FamilyResult, FuzzSearch, FuzzStats, FuzzTarget
+from leadersim._fuzz.families import CaseOutcome, Family, FamilyResult, FuzzTarget
+from leadersim._fuzz.search import FuzzSearch, FuzzStats
 from leadersim._sweep.pools import Pool, _Workers
 
 

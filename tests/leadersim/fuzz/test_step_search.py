@@ -11,7 +11,7 @@ import pytest
 
 import leadersim
 from leadersim._cases.oracle import CaseFinding
-from leadersim._fuzz import fuzzer, search
+from leadersim._fuzz import budget, fuzzer, search
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
 from leadersim._fuzz.steps.cases import StepCases, explore
 from leadersim._fuzz.steps.scheduler import StepScheduler
@@ -142,7 +142,7 @@ def test_a_list_of_steps_that_shrinking_leaves_long_is_reported(monkeypatch: pyt
 def test_the_number_of_workers_does_not_change_the_result(monkeypatch: pytest.MonkeyPatch) -> None:
     """The search has two batches, with both kinds of test case. Its families share groups of settings."""
     cases = (search.BATCH + 1) * GROUP_SIZE
-    monkeypatch.setattr(search, "WORK", 1)
+    monkeypatch.setattr(budget, "WORK", 1)
     monkeypatch.setattr(search, "CASES_MIN", cases)
     one, two = (leadersim.fuzz("bully", first=7, jobs=jobs).stats for jobs in (1, 2))
 

@@ -10,7 +10,7 @@ from tests.support.paths import ROOT
 
 def test_an_example_below_the_working_directory_keeps_its_name(monkeypatch: pytest.MonkeyPatch) -> None:
     installed = ROOT / "leadersim" / "scenarios"  # the layout of the wheel
-    monkeypatch.setattr("sim.scenario.loading.folder", lambda: installed)
+    monkeypatch.setattr("sim.scenario.finding.folder", lambda: installed)
     monkeypatch.chdir(ROOT)
 
     assert shortest(installed / "basics/leader-crash.yaml") == "basics/leader-crash"

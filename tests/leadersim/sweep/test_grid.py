@@ -7,7 +7,7 @@ from collections.abc import Mapping, Sequence
 import pytest
 
 from analysis.render import Finding
-from leadersim._arguments import choices
+from leadersim._arguments.protocols import choices
 from leadersim._sweep import plan
 from leadersim._sweep.grid import configurations, split_vary
 from sim.errors import ScenarioError, UserError

@@ -80,7 +80,7 @@ def test_map_gives_the_same_results_and_work_although_a_worker_dies(own: Path) -
 def test_a_map_goes_on_after_another_has_replaced_the_workers() -> None:
     """The fuzzer has two maps open at once. Replacing the workers cancels the calls that have not begun."""
 
-    class Cancelling(pools._Workers):
+    class Cancelling(pools.WorkerPool):
         workers = 2
         is_new = False
 

@@ -8,8 +8,8 @@ import pytest
 
 from protocols import registry
 from protocols.api import MS, SECOND, Assumptions, Environment, Invalid
-from protocols.lease.base import check_renew_fraction, reply_rules, shorten_for_drift
 from protocols.lease.lease import SPEC
+from protocols.lease.settings import check_renew_fraction, reply_rules, shorten_for_drift
 from sim.guarantees.assumptions import strictest_assumptions
 
 PROTOCOLS = (

@@ -10,8 +10,8 @@ from typing import Any
 import pytest
 
 from protocols.api import MS, SECOND, Stop
-from protocols.products.kubernetes import (
-    SPEC,
+from protocols.products.kubernetes import SPEC
+from protocols.products.kubernetes.messages import (
     CreateLease,
     GetLease,
     GetReply,

@@ -9,8 +9,8 @@ import pytest
 
 from leadersim import run
 from leadersim._cases.oracle import CaseFinding, check_case
+from leadersim._fuzz.families import Counterexample
 from leadersim._fuzz.fuzzer import minimize
-from leadersim._fuzz.search import Counterexample
 from leadersim._run.loading import from_dict
 from protocols import registry
 from protocols.raft import make_spec

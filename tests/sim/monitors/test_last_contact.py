@@ -14,7 +14,7 @@ import leadersim
 from protocols.api import MS, Refused
 from protocols.common import tcp
 from protocols.products.etcd.messages import KeepAliveBroken, UnaryReply
-from protocols.products.hashicorp.consul_rpc import Failed
+from protocols.products.hashicorp.consul.rpc import Failed
 from protocols.quorum_rules import QuorumRules
 from sim.cluster.cluster import Cluster
 from sim.network.contact import Contact

@@ -14,7 +14,7 @@ from typing import Any
 import pytest
 
 from leadersim._run.loading import loads
-from sim.scenario.loading import folder
+from sim.scenario.finding import folder
 from tests.sim.scenario.schema_validation import SCHEMA, mistakes, validator
 from tests.support.scenarios import all_scenarios
 

@@ -18,7 +18,7 @@ def shipped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
         (root / name).parent.mkdir(parents=True, exist_ok=True)
         (root / name).write_text("schema: 2\n", encoding="utf-8")
     (root / "scenario.schema.json").write_text("{}", encoding="utf-8")
-    monkeypatch.setattr("sim.scenario.loading.folder", lambda: root)
+    monkeypatch.setattr("sim.scenario.finding.folder", lambda: root)
     monkeypatch.chdir(tmp_path)
     return root
 

@@ -11,7 +11,7 @@ from analysis.grouping import group_by
 from leadersim._addons.check.election import FileFinding, FileSetting, Unit
 from leadersim._addons.check.readers.documents import ConfigDocument, ConfigEntry, printable
 from leadersim._addons.check.readers.draft import Draft, value_of
-from protocols.products.hashicorp import consul as lock
+from protocols.products.hashicorp.consul import parameters as lock
 from protocols.products.hashicorp.servers import CONSUL, NOMAD, VAULT
 from sim.untrusted.files import entries
 

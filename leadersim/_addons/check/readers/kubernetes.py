@@ -19,7 +19,7 @@ from leadersim._addons.check.readers.manifests import VARIABLE, Container, Manif
 from leadersim._addons.check.readers.programs import KnownProgram, identify_program, of_image
 from leadersim._addons.check.readers.unread import explain_installer
 from protocols.api import SECOND
-from protocols.products.kubernetes import KubernetesParameters, check
+from protocols.products.kubernetes.parameters import KubernetesParameters, check
 
 TIMERS = ("lease_duration", "renew_deadline", "retry_period")
 

@@ -16,8 +16,8 @@ from leadersim._addons.check.systems.coordination import (
     LeaseSystem,
 )
 from protocols.api import SECOND
-from protocols.products.hashicorp.consul import TTL_MIN, TTL_MULTIPLIER
-from protocols.products.hashicorp.consul_rpc import KEEP_ALIVE_INTERVAL
+from protocols.products.hashicorp.consul.parameters import TTL_MIN, TTL_MULTIPLIER
+from protocols.products.hashicorp.consul.rpc import KEEP_ALIVE_INTERVAL
 
 
 class Consul(ConsensusSystem):

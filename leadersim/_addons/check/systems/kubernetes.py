@@ -17,7 +17,7 @@ from leadersim._addons.check.systems.base import (
 )
 from leadersim._addons.check.systems.coordination import OF_COORDINATOR, OF_LEADER, LeaseSystem
 from protocols.api import SECOND
-from protocols.products.kubernetes import PING_TIMEOUT, READ_IDLE_TIMEOUT, KubernetesParameters
+from protocols.products.kubernetes.parameters import PING_TIMEOUT, READ_IDLE_TIMEOUT, KubernetesParameters
 from sim.syntax.quantities import positive_duration, write_duration
 
 SILENT_CONNECTION = FaultCase("silent_connection")

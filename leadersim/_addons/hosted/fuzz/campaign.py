@@ -6,9 +6,10 @@ from leadersim._addons.hosted.fuzz.result import FuzzResult
 from leadersim._addons.hosted.fuzz.search import ServiceSearch
 from leadersim._cases.oracle import CaseFinding
 from leadersim._fuzz import result as core
+from leadersim._fuzz.budget import SearchLimits
+from leadersim._fuzz.families import Counterexample
 from leadersim._fuzz.fuzzer import FuzzCampaign
 from leadersim._fuzz.passed import describe_pass
-from leadersim._fuzz.search import Counterexample, SearchLimits
 from leadersim._sweep.pools import pool_for
 
 

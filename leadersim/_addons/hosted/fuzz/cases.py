@@ -22,6 +22,7 @@ from typing import Any
 from leadersim._addons.hosted.fuzz.elections import ElectionFaults, at, whole_ms
 from leadersim._cases.editing import Case
 from leadersim._cases.oracle import DEADLINE_FACTOR, only_guarantees
+from leadersim._fuzz.families import FuzzTarget
 from leadersim._fuzz.scenarios.generate import case_name
 from leadersim._fuzz.scenarios.long_faults import (
     CALM,
@@ -35,7 +36,6 @@ from leadersim._fuzz.scenarios.long_faults import (
     measure_longest_outage,
 )
 from leadersim._fuzz.scenarios.random_faults import FaultContext, Fragment, any_fault, log_uniform
-from leadersim._fuzz.search import FuzzTarget
 from protocols.api import MS, SECOND, Assumptions, ProtocolSpec
 from protocols.api.spec import Peers
 from sim.faults.triggers import REQUEST_SENT, RecordedRequest, begins_like

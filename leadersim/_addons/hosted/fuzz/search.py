@@ -25,18 +25,12 @@ from leadersim._cases.complexity import role_sizes
 from leadersim._cases.editing import Case, without, without_faults
 from leadersim._cases.oracle import only_guarantees
 from leadersim._cases.shrink import heal_sooner, shrink
+from leadersim._fuzz.budget import CASE_WORK, WORK, SearchLimits
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.evidence import Evidence, collect_evidence, measure_slowest_recovery
+from leadersim._fuzz.families import FuzzTarget
 from leadersim._fuzz.scenarios.long_faults import list_simultaneous_resumes, with_longer_outage
-from leadersim._fuzz.search import (
-    CASE_WORK,
-    CASES_MIN,
-    RESEEDED,
-    WORK,
-    FuzzStats,
-    FuzzTarget,
-    SearchLimits,
-)
+from leadersim._fuzz.search import CASES_MIN, RESEEDED, FuzzStats
 from leadersim._fuzz.service_results import Cause, Coverage, Event, Failure
 from leadersim._run.loading import from_dict
 from leadersim._sweep.pools import Pool
@@ -327,7 +321,7 @@ class ServiceSearch:
         # The default budget is extended until the search has a verdict.
         is_short = self.coverage.needs_random_cases and self.stats.cases < CASES_MIN
         is_thorough = self._is_random and not is_short
-        is_done = self.limits.is_work_done(self.stats) and (is_thorough or bool(self.failures))
+        is_done = self.limits.is_work_done(self.stats.work) and (is_thorough or bool(self.failures))
         return is_late or is_done or self.stats.cases == self.limits.cases
 
     def _judged(

@@ -1,29 +1,20 @@
-"""Implements `socket`, `select`, pipes and the asyncio event loop on `leadersim._addons.hosted.network`.
+"""Implements `socket` and pipes on `leadersim._addons.hosted.network`.
 
-Python's own socket files, event loop and transports run unmodified on top of it.
+Python's own socket files run unmodified on top of it.
 """
 
 from __future__ import annotations
 
-import asyncio
 import errno
 import fcntl
-import io
 import os
-import select
-import selectors
 import socket
 import struct
 import sys
-import threading
 from collections.abc import Callable
-from functools import cached_property
-from operator import attrgetter
-from selectors import EVENT_READ as READ
-from selectors import EVENT_WRITE as WRITE
 from typing import Any, NoReturn
 
-from leadersim._addons.hosted import isolation, network
+from leadersim._addons.hosted import network
 from leadersim._addons.hosted.network import (
     ANY_ADDRESS,
     FIRST_FD,
@@ -36,7 +27,6 @@ from leadersim._addons.hosted.network import Data as Data
 from leadersim._addons.hosted.scheduler import program
 from leadersim._addons.hosted.stdlib import patches
 from leadersim._addons.hosted.stdlib.patches import own, patch, refuse, replace_attribute
-from protocols.api import SECOND
 
 # As plain ints, because `&` with a member of an enumeration takes twenty times as long.
 _DONTWAIT, _PEEK, _WAITALL = map(int, (socket.MSG_DONTWAIT, socket.MSG_PEEK, socket.MSG_WAITALL))
@@ -60,15 +50,19 @@ def _fail(code: int) -> NoReturn:
     raise OSError(code, os.strerror(code))
 
 
-def _endpoint(fd: int) -> SocketEndpoint:
+def find_endpoint(fd: int) -> SocketEndpoint:
     if 0 <= fd < FIRST_FD and fd not in program().stack.files:
         refuse("using a file or a real descriptor as a socket", "use a socket or os.pipe")
     found: SocketEndpoint = program().stack.files.get(fd) or _fail(errno.EBADF)
     return found
 
 
+def descriptor_of(file: Any) -> int:
+    return file if isinstance(file, int) else file.fileno()
+
+
 def _close(fd: int) -> None:
-    endpoint = _endpoint(fd)
+    endpoint = find_endpoint(fd)
     del endpoint.stack.files[fd]
     endpoint.release()
 
@@ -95,7 +89,7 @@ class Socket(socket.socket):
             self._end = SocketEndpoint(stack, kind)
             self._fd = stack.open(self._end)
         else:
-            self._end = _endpoint(fileno)
+            self._end = find_endpoint(fileno)
             self._fd = fileno
         self._timeout_s = 0.0 if type != -1 and type & socket.SOCK_NONBLOCK else own(_default_timeout)[0]
 
@@ -250,7 +244,7 @@ class Socket(socket.socket):
         port = int(address[1]) or next(p for p in range(50_000, 60_000) if (end.kind, p) not in stack.ports)
         if stack.ports.setdefault((end.kind, port), end) is not end:
             _fail(errno.EADDRINUSE)
-        end.address, end.port = _addresses(address[0] or ANY_ADDRESS, port)[0][4]
+        end.address, end.port = find_addresses(address[0] or ANY_ADDRESS, port)[0][4]
 
     def listen(self, backlog: int = 0) -> None:
         """Start accepting connections. The backlog is unlimited."""
@@ -401,17 +395,17 @@ def _on_socket(method: Callable[..., Any]) -> Callable[..., Any]:
 def _pipe(flags: int = 0) -> tuple[int, int]:
     ends: tuple[int, int] = program().stack.pair()
     for fd in ends:
-        _endpoint(fd).blocking = not flags & os.O_NONBLOCK
+        find_endpoint(fd).blocking = not flags & os.O_NONBLOCK
     return ends
 
 
 def _control(fd: int, command: int, argument: int = 0) -> int:
     """Implement `fcntl.fcntl`. Only O_NONBLOCK matters to a process that starts no others."""
     if command == fcntl.F_SETFL:
-        _endpoint(fd).blocking = not argument & os.O_NONBLOCK
+        find_endpoint(fd).blocking = not argument & os.O_NONBLOCK
     if command != fcntl.F_GETFL:
         return 0
-    return os.O_RDWR if _endpoint(fd).blocking else os.O_RDWR | os.O_NONBLOCK
+    return os.O_RDWR if find_endpoint(fd).blocking else os.O_RDWR | os.O_NONBLOCK
 
 
 def _patch_for_descriptors(module: Any, name: str, simulated: Callable[..., Any]) -> None:
@@ -419,7 +413,7 @@ def _patch_for_descriptors(module: Any, name: str, simulated: Callable[..., Any]
     real = getattr(module, name)
 
     def call(file: Any, *arguments: Any) -> Any:
-        fd = _number(file)
+        fd = descriptor_of(file)
         if name == "write" and fd in (1, 2):
             return patches.ServiceOutput().write(*arguments)
         return simulated(fd, *arguments) if fd >= FIRST_FD else real(file, *arguments)
@@ -427,193 +421,7 @@ def _patch_for_descriptors(module: Any, name: str, simulated: Callable[..., Any]
     patch(module, name, call)
 
 
-# I/O multiplexing -------------------------------------------------------------------------------
-
-
-def _number(file: Any) -> int:
-    return file if isinstance(file, int) else file.fileno()
-
-
-def _select(read: Any, write: Any, error: Any, timeout: float | None = None) -> Any:
-    """Implement `select.select`."""
-    if timeout is not None and timeout < 0:
-        raise ValueError("timeout must be non-negative")
-    for file in (*read, *write, *error):
-        if _number(file) < 0:
-            raise ValueError("file descriptor cannot be a negative integer (-1)")
-    readers = [(file, _endpoint(_number(file))) for file in read]
-    writers = [(file, _endpoint(_number(file))) for file in write]
-
-    def find_ready() -> tuple[list[Any], list[Any], list[Any]] | None:
-        readable = [file for file, end in readers if end.readable]
-        writable = [file for file, end in writers if end.writable]
-        if readable or writable:
-            return readable, writable, []
-        return None
-
-    return program().wait_until(find_ready, timeout) or ([], [], [])
-
-
-class Poll:
-    """Replaces `select.poll`."""
-
-    def __init__(self) -> None:
-        self._masks: dict[int, int] = {}
-
-    def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
-        """Watch `fd` for the events in `eventmask`."""
-        self._masks[_number(fd)] = eventmask
-
-    modify = register
-
-    def unregister(self, file: Any) -> None:
-        """Stop watching `file`."""
-        del self._masks[_number(file)]
-
-    def poll(self, timeout: float | None = None) -> list[tuple[int, int]]:
-        """Return the ready descriptors and their events. `timeout` is in milliseconds."""
-        seconds = None if timeout is None or timeout < 0 else timeout / 1000
-        return program().wait_until(
-            lambda: [(fd, now) for fd in self._masks if (now := self._events(fd))], seconds
-        )
-
-    def _events(self, fd: int) -> int:
-        if fd >= FIRST_FD and fd not in program().stack.files:
-            return select.POLLNVAL
-        end = _endpoint(fd)
-        events = 0
-        if end.readable:
-            events |= select.POLLIN
-        if end.writable:
-            events |= select.POLLOUT
-        if end.eof:
-            events |= select.POLLRDHUP
-        events &= self._masks[fd]  # errors and hang-ups are reported whatever the mask
-        if end.error:
-            events |= select.POLLERR
-        if end.eof and end.broken:
-            events |= select.POLLHUP
-        return events
-
-
-class Epoll(Poll, io.IOBase):
-    """Replaces `select.epoll`, whose events have the same values as those of `poll`."""
-
-    def __init__(self, *_: Any, **__: Any) -> None:
-        super().__init__()
-
-    def register(self, fd: Any, eventmask: int = select.POLLIN | select.POLLOUT) -> None:
-        """Watch `fd` for the events in `eventmask`."""
-        if eventmask & (select.EPOLLET | select.EPOLLONESHOT):
-            refuse("edge-triggered or one-shot epoll", "use selectors.DefaultSelector")
-        super().register(fd, eventmask)
-
-    modify = register
-
-    def poll(self, timeout: float | None = None, maxevents: int = -1) -> list[tuple[int, int]]:
-        """Return the ready descriptors and their events. `timeout` is in seconds."""
-        self._masks = {
-            fd: mask for fd, mask in self._masks.items() if fd < FIRST_FD or fd in program().stack.files
-        }
-        return super().poll(timeout and timeout * 1000)[: maxevents if maxevents > 0 else None]
-
-
-class SocketSelector(selectors._BaseSelectorImpl):
-    """Replaces `selectors.DefaultSelector`."""
-
-    _fd_to_key: dict[int, selectors.SelectorKey]
-    _idle_at = -1  # the program's notification count when nothing was last found ready
-
-    def register(self, fileobj: Any, events: int, data: Any = None) -> Any:
-        """Watch `fileobj` for `events`."""
-        self._idle_at = -1
-        if (fd := self._fileobj_lookup(fileobj)) < FIRST_FD:  # type: ignore[attr-defined]
-            _endpoint(fd)
-        return super().register(fileobj, events, data)
-
-    def _ready(self) -> list[tuple[Any, int]]:
-        selected: list[tuple[Any, int]] = []
-        owner = program()
-        if owner.notifications == self._idle_at:
-            return selected
-        files = owner.stack.files
-        for number, key in self._fd_to_key.items():
-            file = files.get(number)
-            mask = key.events
-            if file is not None:
-                events = READ if mask & READ and file.readable else 0
-                events |= WRITE if mask & WRITE and file.writable else 0
-                if events:
-                    selected.append((key, events))
-        self._idle_at = -1 if selected else owner.notifications
-        return selected
-
-    def select(self, timeout: float | None = None) -> list[tuple[Any, int]]:
-        """Return the ready keys and their events. `timeout` is in seconds."""
-        if timeout is not None and timeout <= 0:
-            return self._ready()
-        return program().wait_until(self._ready, timeout)
-
-
-class Loop(asyncio.SelectorEventLoop):
-    """asyncio's own event loop, on a simulated selector."""
-
-    def __init__(self) -> None:
-        self.owner = program()
-        super().__init__(SocketSelector())
-
-    # asyncio hashes the loop at each step of a task. This gives the stable hash without running Python code.
-    _hash = cached_property(lambda self: patches.stable_hash(self).__index__)
-    __hash__ = property(attrgetter("_hash"))
-
-    def time(self) -> float:
-        """Return the value of `time.monotonic`."""
-        return self.owner.monotonic() / SECOND
-
-    async def getaddrinfo(self, host: Any, port: Any, **kwargs: Any) -> Any:
-        """Resolve a name directly. The standard implementation uses a worker thread."""
-        return _addresses(host, port, **kwargs)
-
-
-def _refused(name: str) -> Any:
-    advice = patches.ONE_PROCESS if "subprocess" in name else "use a TCP connection to a simulated node"
-    return lambda *_, **__: refuse(f"loop.{name}", advice)
-
-
-for _name in dir(Loop):
-    if _name.startswith(
-        ("subprocess_", "create_unix_", "connect_read", "connect_write", "sendfile", "sock_sendf")
-    ):
-        setattr(Loop, _name, _refused(_name))
-
-
-class LoopPolicy:
-    """The event loop policy: at most one loop for each thread. It also replaces uvloop's policy."""
-
-    def get_event_loop(self) -> Any:
-        """Return the loop of the calling thread. The main thread gets one on demand."""
-        thread = threading.current_thread()
-        if getattr(thread, "event_loop", None) is None:
-            if thread is not threading.main_thread():
-                raise RuntimeError(f"There is no current event loop in thread {thread.name!r}.")
-            self.set_event_loop(self.new_event_loop())
-        return vars(thread)["event_loop"]
-
-    def set_event_loop(self, loop: Any) -> None:
-        """Set the loop of the calling thread."""
-        thread: Any = threading.current_thread()
-        thread.event_loop = loop
-
-    def new_event_loop(self) -> Any:
-        """Return a loop on simulated sockets."""
-        return Loop()
-
-    def get_child_watcher(self) -> NoReturn:
-        """Refuse, because there are no child processes."""
-        refuse("a subprocess", patches.ONE_PROCESS)
-
-
-def _addresses(
+def find_addresses(
     host: Any, port: Any, family: int = 0, type: int = 0, proto: int = 0, flags: int = 0
 ) -> list[Any]:
     """Implement `socket.getaddrinfo`."""
@@ -642,16 +450,16 @@ def _host(address: str) -> str:
 
 
 def install() -> None:
-    """Replace the real sockets, pipes, selectors and event loop."""
+    """Replace the real sockets and pipes."""
     replace_attribute(socket, "socket", Socket)
     replace_attribute(socket, "SocketType", Socket)
     socket.has_ipv6 = False
     patch(socket, "socketpair", _socketpair)
     patch(socket, "getdefaulttimeout", lambda: own(_default_timeout)[0])
     patch(socket, "setdefaulttimeout", lambda seconds: own(_default_timeout).__setitem__(0, seconds))
-    patch(socket, "getaddrinfo", _addresses)
-    patch(socket, "gethostbyname", lambda host: _addresses(host, 0)[0][4][0])
-    patch(socket, "gethostbyname_ex", lambda host: (host, [], [at[4][0] for at in _addresses(host, 0)]))
+    patch(socket, "getaddrinfo", find_addresses)
+    patch(socket, "gethostbyname", lambda host: find_addresses(host, 0)[0][4][0])
+    patch(socket, "gethostbyname_ex", lambda host: (host, [], [at[4][0] for at in find_addresses(host, 0)]))
     patch(socket, "gethostbyaddr", lambda address: (_host(address), [], [address]))
     patch(socket, "getnameinfo", lambda at, flags: (_host(at[0]), str(at[1])))
     patch(os, "pipe pipe2", _pipe)
@@ -659,21 +467,12 @@ def install() -> None:
         (os, "read", _on_socket(Socket.recv)),
         (os, "write", _on_socket(Socket.send)),
         (os, "close", _close),
-        (os, "dup", lambda fd: program().stack.open(_endpoint(fd))),
+        (os, "dup", lambda fd: program().stack.open(find_endpoint(fd))),
         (socket, "dup", lambda fd: os.dup(fd)),
-        (os, "set_blocking", lambda fd, flag: setattr(_endpoint(fd), "blocking", flag)),
-        (os, "get_blocking", lambda fd: _endpoint(fd).blocking),
+        (os, "set_blocking", lambda fd, flag: setattr(find_endpoint(fd), "blocking", flag)),
+        (os, "get_blocking", lambda fd: find_endpoint(fd).blocking),
         (os, "set_inheritable", lambda fd, flag: None),
         (os, "get_inheritable", lambda fd: False),
         (fcntl, "fcntl", _control),
     ):
         _patch_for_descriptors(module, name, simulated)
-    patch(select, "select", _select)
-    patch(select, "poll", Poll)
-    patch(select, "epoll", Epoll)
-    for name in ("DefaultSelector", "PollSelector", "SelectSelector", "EpollSelector"):
-        replace_attribute(selectors, name, SocketSelector)
-    asyncio.events._event_loop_policy = LoopPolicy()  # type: ignore[attr-defined]
-    patch(asyncio, "set_event_loop_policy", lambda policy: None)
-    replace_attribute(asyncio, "SelectorEventLoop", Loop)
-    isolation.after_import["uvloop"] = [lambda uvloop: setattr(uvloop, "Loop", Loop)]

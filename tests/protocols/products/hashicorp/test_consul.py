@@ -9,7 +9,9 @@ import pytest
 import leadersim
 from leadersim._run.loading import from_dict
 from leadersim.errors import ScenarioError
-from protocols.products.hashicorp.consul import SPEC, Done, Key, Session, Store, Write
+from protocols.products.hashicorp.consul import SPEC
+from protocols.products.hashicorp.consul.messages import Done, Key, Session, Write
+from protocols.products.hashicorp.consul.server import Store
 from sim.run import simulate
 from sim.trace.records import BecameLeader, LostLeadership
 from tests.support.lease_solo import Solo

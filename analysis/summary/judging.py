@@ -1,0 +1,90 @@
+"""The checks and the verdict of one run, or of the runs of one configuration."""
+
+from __future__ import annotations
+
+from collections import Counter
+from collections.abc import Iterable, Sequence
+
+from analysis.checks import (
+    OUTCOMES,
+    CheckResult,
+    allow_for_missing_runs,
+    check_percentile,
+    merge_checks,
+    report_unknown,
+    verdict_of,
+)
+from analysis.render import (
+    Finding,
+)
+from analysis.summary.caching import cached_until_add
+from analysis.summary.findings import (
+    suggest_longer_deadlines,
+)
+from analysis.summary.runs import Runs
+from sim.trace.expectation import Expectation
+
+
+class JudgedRuns(Runs):
+    """Runs with their checks over all seeds, which alone decide the verdict. `Summary` puts it into words."""
+
+    def __init__(self, expect: Sequence[Expectation], notices: Iterable[Finding]) -> None:
+        super().__init__()
+        self.expect = expect
+        self.notices = tuple(notices)
+        self.saved_checks: Sequence[CheckResult] = ()  # of runs that were read from files, as merged then
+        self.planned_runs = 0  # a sweep sets this, because it may be interrupted before it has added all
+        self._checks_of_sweep: tuple[CheckResult, ...] = ()
+        self._percentiles = {(each.name, each.text): each for each in expect if each.percentile}
+
+    @property
+    def is_unfinished(self) -> bool:
+        """Whether a sweep has planned more runs than were added."""
+        return self.runs < self.planned_runs
+
+    @property
+    @cached_until_add
+    def checks(self) -> list[CheckResult]:
+        """The checks over all runs, the worst first."""
+        checks = []
+        if not self.runs:
+            checks.append(report_unknown("runs", "no-runs"))
+        for check in self.saved_checks or map(self._combine, self.aggregate.checks.values()):
+            checks.append(allow_for_missing_runs(check) if self.is_unfinished else check)
+        checks += self._checks_of_sweep
+        # In `Sweep._summary`, a notice has already counted the missing runs. `Sweep._summaries` have none.
+        if self.is_unfinished and not any(check.name == "runs" for check in checks):
+            checks.append(report_unknown("runs", "not-finished", count=self.runs, planned=self.planned_runs))
+        return sorted(checks, key=lambda check: OUTCOMES.index(check.outcome))
+
+    def _combine(self, of_runs: Sequence[CheckResult]) -> CheckResult:
+        """Return one check over all runs, given the checks on its subject in their `Aggregate`."""
+        first = of_runs[0]
+        if (first.name, first.kind) == ("not_recovered", "evidence"):
+            return suggest_longer_deadlines(merge_checks(of_runs), self, self.notices)
+        expectation = self._percentiles.get((first.name, first.limit))
+        if expectation is None:
+            return merge_checks(of_runs)
+        check = check_percentile(expectation, of_runs)
+        return check._replace(seed=first.seed) if self.runs == 1 else check
+
+    @property
+    def limits(self) -> list[CheckResult]:
+        """The checks that the user has stated in `expect:`, the worst first."""
+        # A condition that allows anything, as those of --safety do, limits nothing.
+        stated = [(each.name, each.text, "expect") for each in self.expect if not each.allows_any]
+        return [check for check in self.checks if check.subject in stated]
+
+    @property
+    @cached_until_add
+    def status(self) -> str:
+        """The verdict: "pass", "unsafe_as_expected", "inconclusive", "fail", or "crashed".
+
+        "crashed" means that a bug in leadersim ended a run.
+        """
+        return "crashed" if self.verdicts["crashed"] else verdict_of(self.checks)
+
+    @property
+    def verdicts(self) -> Counter[str]:
+        """The number of runs with each verdict, when each run is evaluated on its own."""
+        return Counter(self.tables.column("runs", "verdict"))

@@ -1,0 +1,1 @@
+"""Checks and parses the arguments of the public functions."""
