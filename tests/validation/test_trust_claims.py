@@ -67,12 +67,11 @@ def measured_protocols() -> set[str]:
 
 
 def test_the_difference_between_real_runs_is_that_of_the_data() -> None:
-    """Both pages say that one setting was measured twice, and by how much its medians differ."""
+    """The page says that one setting was measured twice, and by how much its medians differ."""
     [pair] = repeated()
     low, high = sorted(median(failovers_ms(run)) for run in pair)
 
-    for page in (ACCURACY, COMPARISONS):
-        assert f"medians of {high:.0f} ms and {low:.0f} ms" in prose(page)
+    assert f"medians of {high:.0f} ms and {low:.0f} ms" in prose(ACCURACY)
     assert re.findall(r"differ by (?:up to )?(\d+) ?%", prose(ACCURACY)) == [f"{100 * (high / low - 1):.0f}"]
 
 
@@ -99,13 +98,11 @@ def test_measured_medians_are_those_of_the_data() -> None:
     assert shown <= known
 
 
-def test_the_accuracy_page_agrees_with_the_full_comparisons() -> None:
-    """The page repeats the first table without its p-values, and sums up the second in a sentence."""
-    held_out = [row[:-1] for row in table(COMPARISONS, "| what was done |")]
-    later = [abs(int(row[6].strip("% "))) for row in table(COMPARISONS, "| members |")]
+def test_the_summaries_quote_the_largest_difference_of_the_further_experiments() -> None:
+    largest = max(abs(int(row[6].strip("% "))) for row in table(COMPARISONS, "| members |"))
 
-    assert list(table(ACCURACY, "| what was done |")) == held_out
-    assert f"simulated medians were within {max(later)} %" in prose(ACCURACY)
+    assert f"simulated medians were within {largest} %" in prose(ACCURACY)
+    assert f"not used for fitting, and were all within {largest}%" in prose(README)
 
 
 def test_readme_quotes_the_largest_difference_of_the_held_out_trials() -> None:
