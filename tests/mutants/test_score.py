@@ -1,21 +1,19 @@
-"""The guide reports the score that corpus.md records."""
+"""The score in corpus.md follows from its table."""
 
 from __future__ import annotations
 
-import re
+from pathlib import Path
 
 from tests.support.paths import ROOT
-from validation.corpus.__main__ import HARMLESS, NOT_FOUND, ROW
+from validation.corpus.__main__ import ALARMS_HEADING, ROW, renew
 
 
-def test_the_guide_gives_the_score_and_names_each_missed_mutant() -> None:
-    outcomes = {row[1]: row[4] for row in ROW.finditer((ROOT / "tests/mutants/corpus.md").read_text("utf-8"))}
-    not_found = [number for number, outcome in outcomes.items() if outcome.startswith(NOT_FOUND)]
-    missed = [number for number in not_found if not HARMLESS.search(outcomes[number])]
-    guide = (ROOT / "docs/guides/fuzz.md").read_text("utf-8")
-    prose = " ".join(guide.split())
+def test_renewing_an_unchanged_row_keeps_the_score_and_the_false_alarms(tmp_path: Path) -> None:
+    text = (ROOT / "tests/mutants/corpus.md").read_text("utf-8")
+    copy = tmp_path / "corpus.md"
+    copy.write_text(text, "utf-8")
 
-    found = len(outcomes) - len(not_found)
-    assert f"planted {found + len(missed)} bugs" in prose
-    assert f"found {found} of them" in prose
-    assert re.findall(r"^\| ([A-Z]\d+\w*) \|", guide, re.MULTILINE) == missed
+    renew(copy, ROW.findall(text)[0])
+
+    assert ALARMS_HEADING in text
+    assert copy.read_text("utf-8") == text

@@ -37,6 +37,8 @@ Of these {all} mutants, {breaking} break a property that the fuzzer checks, and 
 | mutant | defect | protocol | found by | test cases |
 |---|---|---|---|---|
 """
+ALARMS_HEADING = "\n## False alarms on correct protocols\n"
+"""The start of the section below the table, which `validation.corpus.alarms` updates."""
 ROW = re.compile(r"^\| ([A-Z]\d+\w*) \| (.*) \| (.*) \| (.*) \| (.*) \|$", re.M)
 NOT_FOUND = "not found"
 HARMLESS = re.compile(f"^{NOT_FOUND}.*; (harmless|unreachable|unchecked)")
@@ -83,7 +85,8 @@ def renew(path: Path, new: tuple[str, ...]) -> None:
         percent=100 * found / (found + len(missed)),
         missed=join_words(missed) if missed else "none",
     )
-    path.write_text(head + lines, "utf-8")
+    _, heading, alarms = text.partition(ALARMS_HEADING)
+    path.write_text(head + lines + heading + alarms, "utf-8")
 
 
 def main() -> None:

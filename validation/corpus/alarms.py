@@ -1,4 +1,4 @@
-"""Fuzz the correct protocols further, and add the time to tests/mutants/alarms.md.
+"""Fuzz the correct protocols further, and add the time to tests/mutants/corpus.md.
 
 python -m validation.corpus.alarms raft etcd --for 60  # one turn of 60 CPU seconds for each
 python -m validation.corpus.alarms --minutes 20                 # turns for 20 minutes of elapsed time
@@ -19,7 +19,7 @@ from leadersim._sweep.pools import cores, pool_for
 from sim.untrusted.files import write_text
 from tests.support.paths import ROOT
 
-TABLE = ROOT / "tests" / "mutants" / "alarms.md"
+TABLE = ROOT / "tests" / "mutants" / "corpus.md"
 ROW = re.compile(r"^\| ([a-z-]+) \| ([\d.]+) \| (\d+) \| (\d+) \|$", re.M)
 PROTOCOLS = [row[1] for row in ROW.finditer(TABLE.read_text("utf-8"))]
 """The shipped protocols that are meant to be correct."""
