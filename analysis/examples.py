@@ -1,4 +1,4 @@
-"""Small hand-made results for examples and tests. They are public as `leadersim.examples`."""
+"""Small synthetic results for examples and tests. They are public as `leadersim.examples`."""
 
 from __future__ import annotations
 

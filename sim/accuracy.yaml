@@ -1,7 +1,7 @@
 # This file records what each protocol and preset was compared with, and the known limitations of its model.
 # `leadersim show NAME` prints these texts. `python -m validation.conformance.page` writes them to
 # validation/comparisons.md, and writes a summary to docs/reference/accuracy.md. If you add a limitation with `hides`,
-# also add a row to the table in that summary by hand.
+# also add a row to the table in that summary, which is not generated.
 #
 # Several protocols can share an entry. Its key then lists their names, separated by spaces. An entry has these keys:
 #

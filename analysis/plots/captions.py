@@ -79,7 +79,7 @@ class Captions:
         for sweep in self._sweeps:
             if sweep.unfinished:
                 yield sweep._missing_runs.text
-        # A table that was made by hand may lack any of these columns.
+        # A table that the user built may lack any of these columns.
         values = runs.filter([name + bound for name in metrics for bound in ("", AT_LEAST)])
         absent = runs[values.isna().all(axis=1).to_numpy()]
         errors = absent.filter(["error"]).fillna("").ne("").any(axis=1).sum()

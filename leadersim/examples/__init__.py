@@ -1,4 +1,4 @@
-"""Three short protocols to learn from, and small hand-made results.
+"""Three short protocols to learn from, and small synthetic results.
 
 The modules `raft`, `lease` and `zookeeper` each show one way to elect a leader, and use only
 `leadersim.protocol`. Run one with `--protocol leadersim.examples.raft:SPEC`, or copy it to start your own.

@@ -1,4 +1,4 @@
-"""What many runs say: estimates with limits that can be worked out by hand, and where there are none."""
+"""What many runs say: estimates with limits that can be derived independently, and where there are none."""
 
 from __future__ import annotations
 

@@ -25,7 +25,7 @@ pytestmark = [pytest.mark.slow, pytest.mark.browser]
 
 @pytest.fixture(scope="module")
 def file(tmp_path_factory: pytest.TempPathFactory) -> Path:
-    """Return a report of two runs: a short one with all messages, and a hand-made one with incidents."""
+    """Return a report of two runs: a short one with all messages, and a synthetic one with incidents."""
     path = tmp_path_factory.mktemp("report") / "report.html"
     short = ["duration=4s", "faults.0.at=1s", "faults.1.at=3s", "faults.1.for=500ms", "workload.rate=20/s"]
     short += ["warm_up=0s", "faults.0.for=2s"]

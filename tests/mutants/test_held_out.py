@@ -1,4 +1,4 @@
-"""A hand-written witness for each held-out mutant: the original is safe in it, and the mutant is not."""
+"""A model-written witness for each held-out mutant: the original is safe in it, and the mutant is not."""
 
 from __future__ import annotations
 

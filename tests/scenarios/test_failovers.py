@@ -1,4 +1,4 @@
-"""Failovers are counted as a person would count them, in four runs of each scenario.
+"""The failovers agree with model-labelled counts and times, in four runs of each scenario.
 
 Each expected range has its argument: what the protocol waits for, and for how long.
 """

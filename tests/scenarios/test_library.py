@@ -76,7 +76,7 @@ def assert_screen_fits(result: Result) -> None:
 def test_scenario_keeps_its_guarantees_with_other_seeds_and_passes_with_most(name: str) -> None:
     """Guarantees hold in every run, and the limits of `expect:` up to the 75th percentile.
 
-    Those limits were set by hand, so a rare run may exceed one. A file that names its seed needs luck, and
+    Those limits are model-labelled, so a rare run may exceed one. A file that names its seed needs luck, and
     is held only to the guarantees.
     """
     scenario = load(FILES[name])

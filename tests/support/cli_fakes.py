@@ -1,4 +1,4 @@
-"""Hand-made runs for the tests of the command line: real results, but nothing was simulated."""
+"""Synthetic runs for the tests of the command line: real results, but nothing was simulated."""
 
 from __future__ import annotations
 

@@ -150,7 +150,7 @@ class EtcdBench(Bench):
 
 
 class Played:
-    """A recipe run against a store by hand. It stops where it waits for a deletion.
+    """A recipe run directly against a store. It stops where it waits for a deletion.
 
     `result` is "won" once the recipe is done, or what went wrong.
     """

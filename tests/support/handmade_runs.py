@@ -1,4 +1,4 @@
-"""Hand-made runs for the tests of the analysis.
+"""Synthetic runs for the tests of the analysis.
 
 Times are small integers: one unit is one nanosecond, and a command must commit within `BOUND`.
 """

@@ -1,4 +1,4 @@
-"""Results and summaries of hand-made runs of ten seconds."""
+"""Results and summaries of synthetic runs of ten seconds."""
 
 from __future__ import annotations
 

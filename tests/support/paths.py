@@ -8,4 +8,4 @@ GENERATED = "<!-- Generated from the code by `make fix` (tools/documents). Do no
 DOCUMENTS = sorted(
     page for page in (ROOT / "docs").rglob("*.md") if not page.read_text("utf-8").startswith(GENERATED)
 )
-"""The pages of docs/ that are written by hand."""
+"""The pages of docs/ that are not generated."""

@@ -42,7 +42,7 @@ def test_the_pages_are_up_to_date() -> None:
 
 
 def test_the_summary_explains_every_limitation_that_can_change_a_verdict() -> None:
-    """That table is written by hand, because one name can stand for several entries of sim/accuracy.yaml."""
+    """That table is not generated, because one name can stand for several entries of sim/accuracy.yaml."""
     expected = set()
     for protocol in load_protocols():
         for limitation in list_limitations(protocol):

@@ -1,4 +1,4 @@
-"""What is measured of a run, on hand-made records."""
+"""What is measured of a run, on synthetic records."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The phases of an election, on hand-made runs in which a leads in term 3 and crashes at 40."""
+"""The phases of an election, on synthetic runs in which a leads in term 3 and crashes at 40."""
 
 from __future__ import annotations
 

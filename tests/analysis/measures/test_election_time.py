@@ -1,4 +1,4 @@
-"""The onset and the times of a leader change, on hand-made runs in which a leads from 5 on."""
+"""The onset and the times of a leader change, on synthetic runs in which a leads from 5 on."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The linearizability check: histories by hand, small histories against the definition, and whole runs."""
+"""The linearizability check: model-labelled histories, small ones against the definition, and whole runs."""
 
 from __future__ import annotations
 
@@ -38,7 +38,7 @@ def get(value: Any, called: int, returned: int, outcome: str = "ok", key: str = 
     return operation(("get", key), called, returned, outcome, value)
 
 
-# By hand -----------------------------------------------------------------------------------------
+# Model-labelled histories ------------------------------------------------------------------------
 
 LINEARIZABLE = {
     "a read of the last write": [put(1, 0, 1), put(2, 2, 3), get(2, 4, 5)],

@@ -1,4 +1,4 @@
-"""Outages on hand-made runs: their weight, their cause, and the recovery bound."""
+"""Outages on synthetic runs: their weight, their cause, and the recovery bound."""
 
 from __future__ import annotations
 

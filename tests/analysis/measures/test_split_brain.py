@@ -1,4 +1,4 @@
-"""Leaderships, split-brain incidents and their causes, on hand-made runs."""
+"""Leaderships, split-brain incidents and their causes, on synthetic runs."""
 
 from __future__ import annotations
 

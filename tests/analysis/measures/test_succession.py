@@ -1,4 +1,4 @@
-"""Which elections replace a leader, on hand-made runs in which a leads from 5 on."""
+"""Which elections replace a leader, on synthetic runs in which a leads from 5 on."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""When there was an effective leader, a stale leader or split brain, on hand-made runs."""
+"""When there was an effective leader, a stale leader or split brain, on synthetic runs."""
 
 from __future__ import annotations
 

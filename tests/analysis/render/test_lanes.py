@@ -1,4 +1,4 @@
-"""The lanes of hand-made runs: who belongs to whom, what ails a node, and what a fault hit."""
+"""The lanes of synthetic runs: who belongs to whom, what ails a node, and what a fault hit."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""Hand-made answers on a terminal and in a pipe."""
+"""Synthetic answers on a terminal and in a pipe."""
 
 from __future__ import annotations
 

@@ -1,4 +1,4 @@
-"""The summary of hand-made runs, and the comparison of several summaries."""
+"""The summary of synthetic runs, and the comparison of several summaries."""
 
 from __future__ import annotations
 

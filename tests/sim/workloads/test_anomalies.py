@@ -1,4 +1,4 @@
-"""For each workload: a hand-made history whose anomalies must be counted, and one that has none.
+"""For each workload: a synthetic history whose anomalies must be counted, and one that has none.
 
 The resource sees what a paused leader n1 of term 1 and its successor n2 of term 2 do, in the order that
 hurts. A fence turns away what n1 does too late, and nothing is harmed.

@@ -1,4 +1,4 @@
-"""A hand-written lease row in PostgreSQL, with a fencing token."""
+"""A model-written lease row in PostgreSQL, with a fencing token."""
 
 import time
 

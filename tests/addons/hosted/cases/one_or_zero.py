@@ -1,4 +1,4 @@
-"""A hand-written Lua lease; the script returns 1 or 0, and that is what `leading` gets. It never checks the clock."""
+"""A model-written Lua lease; the script returns 1 or 0, and that is what `leading` gets. It never checks the clock."""
 
 import time
 
