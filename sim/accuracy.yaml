@@ -227,8 +227,7 @@ protocols:
         remedy: {protocol.write_interval: 1s}
         warning: "Nothing was written while the disk was slow, so the fault tested nothing. If other clients write to
           your etcd, add `write_interval: 1s` to the protocol."
-      - text: A run ends when its duration is over, even if a disk is still stalled. It then does not show what happens
-          when the disk recovers.
+      - text: A run can end while a disk is still stalled. It then does not show what happens when the disk recovers.
         name: unfinished-stall
         when: {run: [stalled at the end], settings: {ensure_leadership: [never]}}
         hides: any problem

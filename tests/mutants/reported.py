@@ -1,4 +1,4 @@
-"""Mutants of other projects' bugs that the search once missed, and of their kind. It was tuned on them."""
+"""Mutants modelled on other projects' bugs, and others of their kind. The fuzzer was tuned on them."""
 
 from __future__ import annotations
 

@@ -70,7 +70,7 @@ def test_guides_examples_and_notebooks_use_no_unlisted_name() -> None:
 
 
 def read_guides() -> Iterator[tuple[Path, str]]:
-    """Yield the text of the README, the pages that are not generated, the example protocols and the notebooks."""
+    """Yield the README, the non-generated pages, the example protocols and the notebooks, with their text."""
     generated = {reference.FOLDER / f"{name}.md" for name in reference.PAGES}
     pages = {ROOT / "README.md", *ROOT.glob("docs/**/*.md")} - generated
     for file in (*pages, *ROOT.glob("leadersim/examples/*.py")):

@@ -1,4 +1,4 @@
-"""Every metric of the catalogue, on one run small enough to derive its values independently (1 unit = 1 ns)."""
+"""Every metric of the catalogue, on one small run whose values are derived independently (1 unit = 1 ns)."""
 
 from __future__ import annotations
 

@@ -241,7 +241,7 @@ def test_the_store_also_sees_a_token_in_a_read() -> None:
 
 
 def test_a_trace_without_the_tokens_of_the_store_leaves_its_lane_empty() -> None:
-    """Earlier versions saved such traces. An election says nothing about what the store has seen."""
+    """A saved trace may lack `token_seen`. An election says nothing about what the store has seen."""
     example = split_brain()
     example.records = [record for record in example.records if type(record) is not TokenSeen]
 
