@@ -1,7 +1,7 @@
 # This file records what each protocol and preset was compared with, and the known limitations of its model.
 # `leadersim show NAME` prints these texts. `python -m validation.conformance.page` writes them to
 # validation/comparisons.md, and writes a summary to docs/reference/accuracy.md. If you add a limitation with `hides`,
-# also add a row to the table in that summary by hand.
+# also add a row to the table in that summary, which is not generated.
 #
 # Several protocols can share an entry. Its key then lists their names, separated by spaces. An entry has these keys:
 #
@@ -227,8 +227,7 @@ protocols:
         remedy: {protocol.write_interval: 1s}
         warning: "Nothing was written while the disk was slow, so the fault tested nothing. If other clients write to
           your etcd, add `write_interval: 1s` to the protocol."
-      - text: A run ends when its duration is over, even if a disk is still stalled. It then does not show what happens
-          when the disk recovers.
+      - text: A run can end while a disk is still stalled. It then does not show what happens when the disk recovers.
         name: unfinished-stall
         when: {run: [stalled at the end], settings: {ensure_leadership: [never]}}
         hides: any problem
