@@ -28,7 +28,7 @@ from sim.trace.records import (
     WriteReachedStore,
 )
 from sim.workloads.registry import LOST_WRITE_PERIOD
-from tests.support.handmade_runs import crash, crash_fault, elected, fault, recorded, run
+from tests.support.synthetic_runs import crash, crash_fault, elected, fault, recorded, run
 from tests.support.verdicts import list_expected, list_failed_properties, list_reasons
 
 SERVICE: list[Record] = [BecameLeader(6, "a", 1), ReadyToServe(10, "a", 1)]
@@ -186,7 +186,7 @@ def test_a_violation_that_is_demanded_does_not_fail(name: str, metric: str, stat
 def test_safety_allows_only_what_nobody_guarantees(broken: str, outside: str, status: str) -> None:
     """A store without a fence takes late writes from every protocol; the run need not measure anything."""
     protocol = {"name": "raft", "nodes": 3}
-    scenario = {"schema": 2, "name": "x", "duration": "1s", "protocol": protocol, "expect": "safety"}
+    scenario = {"warm_up": "0s", "name": "x", "duration": "1s", "protocol": protocol, "expect": "safety"}
     events = recorded(*SERVICE, violated(broken, outside))
 
     assert judge(Metrics(run(events)), [], from_dict(scenario).expect).status == status

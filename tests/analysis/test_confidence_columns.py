@@ -9,7 +9,7 @@ from scipy import stats
 
 from leadersim import Sweep
 from leadersim.protocol import MS
-from tests.support.handmade_summaries import failover, summary_of
+from tests.support.synthetic_summaries import failover, summary_of
 
 
 def configuration(runs: int, censored: int = 0) -> Any:

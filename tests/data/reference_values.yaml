@@ -12,7 +12,7 @@ api-blip:
     duration: 60s
     protocol: kubernetes
     faults:
-      - {at: 20s..25s, crash: s1, restart_after: 3s}
+      - {at: 20s..25s, crash: s1, for: 3s}
   changes: []
   per_run: {downtime: 0, availability_percent: 100.0}
 
@@ -22,8 +22,8 @@ api-down-then-crash:
     duration: 200s
     protocol: kubernetes
     faults:
-      - {at: 20s, crash: servers, restart_after: 90s}
-      - {at: 29s, crash: leader, restart_after: 1s}
+      - {at: 20s, crash: servers, for: 90s}
+      - {at: 29s, crash: leader, for: 1s}
   changes: [{fault: 0, count: 10, election: 91.3, blocked: 90, failover: 91.3}]
   per_run: {downtime: 82.3, availability_percent: 58.8}
 
@@ -34,7 +34,7 @@ api-down-with-decoy:
     protocol: kubernetes
     workload: {name: external-store, rate: 2/s}
     faults:
-      - {at: 30s..40s, crash: s1, restart_after: 30s}
+      - {at: 30s..40s, crash: s1, for: 30s}
       - {every: 5s, degrade: {latency: 10ms}, for: 1s}
   changes: [{fault: 0, count: 10, election: 33.1, blocked: 30, failover: 33.1}]
   per_run: {downtime: 22.1, availability_percent: 75.1}
@@ -45,7 +45,7 @@ api-down:
     duration: 200s
     protocol: kubernetes
     faults:
-      - {at: 20s, crash: servers, restart_after: 90s}
+      - {at: 20s, crash: servers, for: 90s}
   changes: [{fault: 0, count: 10, election: 91.3, blocked: 90, failover: 91.3}]
   per_run: {downtime: 81.3, availability_percent: 59.4}
 
@@ -78,8 +78,8 @@ crashes-and-deploy:
     duration: 60s
     protocol: etcd-cluster
     faults:
-      - {rate: 20/h, from: 5s, crash: leader, restart_after: 5s}
-      - {at: 30s, stop: leader, restart_after: 2s}
+      - {rate: 20/h, from: 5s, crash: leader, for: 5s}
+      - {at: 30s, stop: leader, for: 2s}
   seeds: 40
   changes:
     - {fault: 0, count: 22, election: 1.23, failover: 1.24}
@@ -196,7 +196,7 @@ majority-returns:
     duration: 90s
     protocol: etcd-cluster
     faults:
-      - {at: 10s, crash: followers, restart_after: 60s}
+      - {at: 10s, crash: followers, for: 60s}
   changes: [{fault: 0, count: 10, election: 60.4, blocked: 60, failover: 60.5}]
   per_run: {downtime: 60.5, availability_percent: 31.7}
 
@@ -239,7 +239,7 @@ patroni-failsafe-then-crash:
     duration: 150s
     protocol: {name: patroni, failsafe_mode: true}
     faults:
-      - {at: 20s, crash: servers, restart_after: 100s}
+      - {at: 20s, crash: servers, for: 100s}
       - {at: 100s, crash: leader}
   seeds: 1
   changes: [{fault: 1, count: 1, election: 52.6, blocked: 20, failover: 52.6}]
@@ -295,7 +295,7 @@ repeated-crashes:
     duration: 5min
     protocol: etcd-cluster
     faults:
-      - {every: 10s, crash: leader, restart_after: 3s}
+      - {every: 10s, crash: leader, for: 3s}
   changes: [{fault: 0, count: 290, election: 1.21, failover: 1.22}]
   per_run: {downtime: 36.0, availability_percent: 87.9}
 
@@ -328,7 +328,7 @@ sentinel-restart:
     protocol: {name: redis-sentinel, down_after_milliseconds: 5s}
     workload: {name: database-primary, rate: 10/s}
     faults:
-      - {at: 10s, crash: leader, restart_after: 30s}
+      - {at: 10s, crash: leader, for: 30s}
   changes: [{fault: 0, count: 10, election: 5.37, failover: 5.37}]
   per_run: {downtime: 5.41, availability_percent: 92.3, split_brain: 10.1}
 

@@ -17,7 +17,7 @@ TABLES = ("runs", "leader_changes", "split_brain", "outages")
 
 
 TOY = """\
-schema: 2
+warm_up: 0s
 name: toy
 description: The leader is killed.
 duration: 1s

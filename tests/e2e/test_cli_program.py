@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 from tests.support.program import leadersim
 
 TOY = """\
-schema: 2
+warm_up: 0s
 name: toy
 description: The leader is killed.
 duration: 2s

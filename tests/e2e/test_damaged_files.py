@@ -35,7 +35,7 @@ MEMORY_MAX_MB = 1000
 SECRET = "hunter2"
 TRAP = "open('executed', 'w')\nfrom protocols.raft import SPEC\n"
 TOY: dict[str, Any] = {
-    "schema": 2, "name": "toy", "description": "A toy.", "duration": "1s",
+    "warm_up": "0s", "name": "toy", "description": "A toy.", "duration": "1s",
     "protocol": {"name": "raft", "nodes": 3},
     "workload": {"name": "database-primary"}, "faults": [{"at": "500ms", "crash": "leader"}],
 }  # fmt: skip

@@ -31,7 +31,7 @@ for name in ("pthread_sigmask", "setitimer", "SIGHUP", "SIGALRM", "SIGVTALRM"):
     vars(signal).pop(name, None)
 """
 TOY = """\
-schema: 2
+warm_up: 0s
 name: toy
 duration: 2s
 protocol: {name: raft, nodes: 3}

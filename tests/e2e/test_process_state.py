@@ -31,7 +31,7 @@ class Cycle:
     def __init__(self):
         self.itself = self
 
-TOY = dict(schema=2, name="toy", duration="2s", protocol="raft", faults=[dict(at="1s", crash="leader")])
+TOY = dict(warm_up="0s", name="toy", duration="2s", protocol="raft", faults=[dict(at="1s", crash="leader")])
 CALLS = (
     "leadersim.run(TOY, trace='full').write('out')",
     "leadersim.plots.lanes(leadersim.read('out'))",

@@ -23,7 +23,7 @@ from tests.support.paths import ROOT
 pytestmark = pytest.mark.slow
 
 GOOD = """\
-schema: 2
+warm_up: 0s
 name: toy
 description: The leader is killed.
 duration: 2s
@@ -148,7 +148,7 @@ def test_failure_shows_evidence_lanes_and_replay_once(folder: Path) -> None:
 def test_harm_that_the_scenario_expects_passes(folder: Path) -> None:
     """The scenario runs as a file, as a file with a percentile, and through the fixture."""
     unsafe = (
-        "schema: 2\nduration: 60s\nprotocol: kubernetes\nworkload: {name: database-primary, rate: 2/s}\n"
+        "warm_up: 0s\nduration: 60s\nprotocol: kubernetes\nworkload: {name: database-primary, rate: 2/s}\n"
         "faults: [{at: 5s, pause: leader, for: 30s}]\nexpect:\n"
         "  split_brain_incidents: '>= 1'\n  stale_writes: '>= 0'\n  lost_writes: '>= 0'\n"
     )
@@ -195,7 +195,7 @@ FOREIGN = (
     "protocol: raft\nduration: 30s\nfaults:\n  kill: true\n",
     "schema: public\nprotocol: etcd\nduration: 30s\n",
     "schema: 1\nname: probe\nprotocol: ping\nduration: 30s\n",
-    "schema: 2\nprotocol: tcp://localhost:80\nduration: 30s\n",
+    "warm_up: 0s\nprotocol: tcp://localhost:80\nduration: 30s\n",
     "schema: 1\nprotocol:\n  name: grpc\nduration: 30s\nserver:\n  name: raft\n",
 )
 
@@ -471,7 +471,7 @@ def test_the_fixture_says_how_to_check_a_percentile(folder: Path) -> None:
 
 def test_a_missing_extra_is_reported_without_a_traceback(folder: Path) -> None:
     (folder / "conftest.py").write_text("import sys\nsys.modules['patroni'] = None\n")
-    scenario = "schema: 2\nduration: 9s\nprotocol: patroni\nfaults: []\n"
+    scenario = "warm_up: 0s\nduration: 9s\nprotocol: patroni\nfaults: []\n"
     (folder / "one.yaml").write_text(scenario)
     (folder / "sweep.yaml").write_text(scenario + "expect: {failover_time.p50: < 40s}\n")
     output = pytest_process(folder, "-q").stdout

@@ -24,7 +24,8 @@ from sim.errors import UserError
 
 KILLS = int(os.environ.get("KILLS", "60"))
 TOY: dict[str, Any] = {
-    "schema": 2, "name": "toy", "description": "A toy.", "duration": "300ms", "protocol": {"name": "raft"},
+    "warm_up": "0s", "name": "toy", "description": "A toy.", "duration": "300ms",
+    "protocol": {"name": "raft"},
     "faults": [{"at": "200ms", "crash": "leader"}],
 }  # fmt: skip
 REFUSED = 2

@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 SCENARIO = """\
-schema: 2
+warm_up: 0s
 name: theirs
 duration: 2s
 protocol: {name: raft, nodes: 3}

@@ -11,7 +11,7 @@ SLOW = {"name": "raft", "election_timeout": ("10s", "20s"), "heartbeat_interval"
 def story(faults: list[dict[str, Any]], duration: str, **parts: Any) -> dict[str, Any]:
     """Return a scenario on a network that takes 2 ms each way; `parts` replace its keys."""
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "story",
         "description": "A story.",
         "duration": duration,
@@ -77,11 +77,11 @@ _FIGURE_8: list[dict[str, Any]] = [
     # (a) n1 leads in term 2 and its entry reaches n2 only.
     {"at": "0s", "campaign": "n1"},
     cut("1ms", "n1", ["n3", "n4", "n5"], "9ms"),
-    {"at": "10ms", "crash": "n1", "restart_after": "25ms"},
+    {"at": "10ms", "crash": "n1", "for": "25ms"},
     # (b) n5 leads in term 3, elected by n3 and n4, and its entry reaches nobody.
     {"at": "20ms", "campaign": "n5"},
     cut("21ms", "n5", ["n1", "n2", "n3", "n4"], "9ms"),
-    {"at": "30ms", "crash": "n5", "restart_after": "31ms"},
+    {"at": "30ms", "crash": "n5", "for": "31ms"},
     # (c) n1 is back, learns of term 3, and leads in term 4.
     {"at": "40ms", "campaign": "n1"},
     {"at": "46ms", "campaign": "n1"},
@@ -121,7 +121,7 @@ CONFLICT = story(
         {"at": "0s", "campaign": "n1"},
         # What n1 appends alone in term 2 ...
         cut("1ms", "n1", ["n2", "n3"], "20ms"),
-        {"at": "10ms", "crash": "n1", "restart_after": "20ms"},
+        {"at": "10ms", "crash": "n1", "for": "20ms"},
         # ... n2 replaces by its own of term 3.
         {"at": "15ms", "campaign": "n2"},
         {"at": "35ms", "transfer": "n2", "to": "n3"},

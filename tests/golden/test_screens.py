@@ -20,7 +20,7 @@ SCREENS = Path(__file__).parent / "screens"
 TERMINAL = OutputCapabilities(watched=True)
 
 FREEZE = """
-schema: 2
+warm_up: 0s
 name: k8s-freeze
 description: The leader is paused for longer than its lease.
 duration: 120s
@@ -59,7 +59,7 @@ def test_run_that_fails(golden: Golden, freeze: str) -> None:
 
 
 QUICK = """
-schema: 2
+warm_up: 0s
 name: leader-dies
 description: The leader is killed.
 duration: 8s

@@ -120,7 +120,7 @@ def test_every_scenario_of_the_repository_can_be_built_from_objects_and_written_
         values = loaded.as_dict()
         scenario = Scenario(**{key: built(key, value) for key, value in values.items()})
 
-        assert leadersim.loads(scenario.to_yaml()).written == {"schema": 2, **values}, path
+        assert leadersim.loads(scenario.to_yaml()).written == {"schema": 3, **values}, path
         assert (scenario.protocol, scenario.faults) == (loaded.protocol, loaded.faults), path
 
 

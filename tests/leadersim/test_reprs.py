@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 import leadersim
-from tests.support.handmade_summaries import failover, ten_seconds
+from tests.support.synthetic_summaries import failover, ten_seconds
 
 
 def test_metrics_show_their_main_values_and_mark_lower_bounds() -> None:

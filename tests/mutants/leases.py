@@ -445,7 +445,7 @@ LOCK_SERVER: dict[str, Mutant] = {
         "a lock server restarts with an empty table and grants at once (Gray and Cheriton)",
         "lock-server",
         two_leaders,
-        {"faults": [{"at": "42s", "crash": "s1", "restart_after": "1s"}], "duration": "80s"},
+        {"faults": [{"at": "42s", "crash": "s1", "for": "1s"}], "duration": "80s"},
         wrong_settings={"durable": "nothing", "restart_wait": False},
     ),
     "L30": Mutant(

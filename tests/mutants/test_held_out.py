@@ -197,8 +197,8 @@ def test_only_the_mutant_does_harm_in_its_script(number: str) -> None:
 
 WRITES = {"name": "database-primary", "rate": "20/s"}
 IN_ORDER = [
-    {"at": "0s", "crash": "n2", "restart_after": "5s"},
-    {"at": "0s", "crash": "n3", "restart_after": "8s"},
+    {"at": "0s", "crash": "n2", "for": "5s"},
+    {"at": "0s", "crash": "n3", "for": "8s"},
 ]
 """The contenders start in the order n1, n2, n3."""
 
@@ -211,7 +211,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
         "workload": WRITES,
         "faults": [
             {"at": "2s", "partition": [["n3"], ["n1", "n2"]], "for": "3s"},
-            {"at": "10s", "crash": "n3", "restart_after": "100ms"},
+            {"at": "10s", "crash": "n3", "for": "100ms"},
         ],
     },
     # n1 rejoins while the proposals of the leader n5 reach nobody else.
@@ -222,7 +222,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
         "workload": WRITES,
         "faults": [
             {"at": "2s", "partition": [["n5"], ["n2", "n3", "n4"]]},
-            {"at": "3s", "crash": "n1", "restart_after": "100ms"},
+            {"at": "3s", "crash": "n1", "for": "100ms"},
         ],
     },
     # The servers grant 40 s, and the mutant waits for two thirds of 90 s.
@@ -239,7 +239,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
         "settings": {"tick_time": "2s", "session_timeout": "30s"},
         "faults": [
             *IN_ORDER,
-            {"at": "10s", "crash": "n1", "restart_after": "40s"},
+            {"at": "10s", "crash": "n1", "for": "40s"},
             {"at": "60s", "crash": "n2"},
         ],
     },
@@ -254,7 +254,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
     "N14": {
         "breaks": "exclusive_leadership",
         "duration": "20s",
-        "faults": [{"at": "5s", "stop": "leader"}, {"at": "8s", "crash": "s1", "restart_after": "100ms"}],
+        "faults": [{"at": "5s", "stop": "leader"}, {"at": "8s", "crash": "s1", "for": "100ms"}],
     },
     # n1 restarts in the middle of its lease, acquires it again, and cannot renew it.
     "N15": {
@@ -262,7 +262,7 @@ SCENARIOS: dict[str, dict[str, Any]] = {
         "duration": "50s",
         "faults": [
             *IN_ORDER,
-            {"at": "5s", "crash": "n1", "restart_after": "10s"},
+            {"at": "5s", "crash": "n1", "for": "10s"},
             {"at": "20s", "isolate": "n1"},
         ],
     },

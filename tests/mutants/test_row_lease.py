@@ -76,11 +76,11 @@ SCENARIOS: dict[str, tuple[Anomaly, dict[str, Any]]] = {
     # n1 restarts 9 s into its lease, claims it again, and cannot renew it.
     "D08": (
         two_leaders,
-        {"faults": [N1_FIRST, {"at": "8s", "crash": "n1", "restart_after": "1s"}, cut_off_n1("12s")]},
+        {"faults": [N1_FIRST, {"at": "8s", "crash": "n1", "for": "1s"}, cut_off_n1("12s")]},
     ),
     "D09": (stuck, {"faults": [N1_FIRST, {"at": "6s", "crash": "n1"}]}),
-    "D10": (two_leaders, {"faults": [N1_FIRST, {"at": "6s", "crash": "s1", "restart_after": "1s"}]}),
-    "D11": (two_leaders, {"faults": [N1_FIRST, {"at": "35s", "crash": "s1", "restart_after": "1s"}]}),
+    "D10": (two_leaders, {"faults": [N1_FIRST, {"at": "6s", "crash": "s1", "for": "1s"}]}),
+    "D11": (two_leaders, {"faults": [N1_FIRST, {"at": "35s", "crash": "s1", "for": "1s"}]}),
     "D12": (
         two_leaders,
         {"disk": {"fsync": "3s"}, "faults": [N1_FIRST, {"at": "2s", "power_off": "s1", "for": "1s"}]},

@@ -178,7 +178,7 @@ UNSAFE: dict[str, Mutant] = {
 }
 
 CRASHES: dict[str, Any] = {
-    "schema": 2,
+    "warm_up": "0s",
     "name": "trouble",
     "description": "Crashes of all kinds around every change of leader.",
     "duration": "12s",
@@ -198,11 +198,11 @@ CRASHES: dict[str, Any] = {
     "disk": {"fsync": {"uniform": ["1ms", "20ms"]}},
     "workload": {"name": "database-primary", "rate": "100/s"},
     "faults": [
-        {"rate": "25/min", "from": "1s", "crash": "leader", "restart_after": "300ms"},
-        {"rate": "10/min", "from": "1s", "crash": "all", "restart_after": "200ms"},
+        {"rate": "25/min", "from": "1s", "crash": "leader", "for": "300ms"},
+        {"rate": "10/min", "from": "1s", "crash": "all", "for": "200ms"},
         {"rate": "10/min", "from": "1s", "isolate": "leader", "for": "2s"},
         {"when": {"event": "leader_elected", "nth": 2}, "times": 4, "delay": "30ms", "crash": "followers",
-         "restart_after": "200ms"},
+         "for": "200ms"},
     ],
 }  # fmt: skip
 
@@ -222,8 +222,8 @@ LAGGING_SERVER: dict[str, Any] = {
     "duration": "7s",
     "workload": {"name": "database-primary", "rate": "20/s"},
     "faults": [
-        {"at": "2s", "crash": "n3", "restart_after": "3s"},
-        {"at": "4s", "crash": ["n1", "n2"], "restart_after": "1s"},
+        {"at": "2s", "crash": "n3", "for": "3s"},
+        {"at": "4s", "crash": ["n1", "n2"], "for": "1s"},
     ],
 }
 
@@ -239,7 +239,7 @@ CLIENT_CRASH: dict[str, Any] = {
         "session_timeout": "1s",
     },
     "workload": {"name": "external-store", "rate": "10/s"},
-    "faults": [{"at": "5s", "crash": "leader", "restart_after": "3s"}],
+    "faults": [{"at": "5s", "crash": "leader", "for": "3s"}],
 }
 
 CLIENT_PARTITION: dict[str, Any] = {

@@ -141,7 +141,7 @@ def scenario(
 ) -> Written:
     """Return a scenario that lasts for so many periods. `settings` are parameters of the protocol."""
     written = {
-        "schema": 2,
+        "warm_up": "0s",
         "duration": time(protocol, periods),
         "protocol": {"name": protocol, **SYSTEMS[protocol].settings, **settings},
         "network": {"latency": {"uniform": ["1ms", "3ms"]}},
@@ -171,8 +171,8 @@ def leader_faults(protocol: str) -> list[Entry]:
     """Return the faults that impair the leader until it is replaced. Each ends after 1.5 periods."""
     length = time(protocol, 1.5)
     return [
-        {"crash": "leader", "restart_after": length},
-        {"power_off": "leader", "restart_after": length},
+        {"crash": "leader", "for": length},
+        {"power_off": "leader", "for": length},
         {"pause": "leader", "for": length},
         {"isolate": "leader", "for": length},
         {"partition": [["leader"], ["others"]], "for": length},
@@ -202,9 +202,9 @@ def faults(protocol: str) -> list[Entry]:
         {"drift": "-50%", "node": "leader"},
     ]
     others: list[Entry] = [
-        {"stop": "leader", "restart_after": length},
-        {"crash": "servers", "restart_after": length},
-        {"crash": "followers", "restart_after": length},
+        {"stop": "leader", "for": length},
+        {"crash": "servers", "for": length},
+        {"crash": "followers", "for": length},
         {"pause": "leader", "for": time(protocol, 0.1)},
         {"reset_connections": "leader"},
         {"clock": {"of": "leader", "step": length}},

@@ -34,7 +34,7 @@ from sim.trace.records import (
     WriteStalled,
     get_start,
 )
-from tests.support.handmade_runs import assessed, crash_fault, fault, run
+from tests.support.synthetic_runs import assessed, crash_fault, fault, run
 
 SERVERS = ("a", "b", "c")
 NODES = (*SERVERS, "x")  # x is no server. Where it contends, the leaders are clients that hold a lease.

@@ -69,8 +69,7 @@ class PatientDraw(Draw):
 
 def timed(draw: Draw, fault: Entry, at: float, lasting: float) -> Entry:
     """Return the fault with a start and an end, which are given in periods of the protocol."""
-    end = "restart_after" if fault.keys() & {"crash", "power_off", "stop"} else "for"
-    return fault | {"at": draw.time(at, at + 0.3), end: draw.time(lasting)}
+    return fault | {"at": draw.time(at, at + 0.3), "for": draw.time(lasting)}
 
 
 def drawn(deck: str, number: int) -> Draw:

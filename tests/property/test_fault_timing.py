@@ -83,15 +83,20 @@ def test_a_pause_or_a_handover_aligns_rafts_seeds(first: dict[str, str]) -> None
 @pytest.mark.parametrize(
     ("protocol", "timing", "keys", "advice"),
     [
-        ("lease", {"at": "12s"}, {"schema": 2}, "at: 12s..14s"),
+        ("lease", {"at": "12s"}, {"warm_up": "0s"}, "at: 12s..14s"),
         ("lease", {"at": "12s..13s"}, {"warm_up": "5s"}, "at: 12s..14s"),
-        ("lease", {"at": "12s"}, {"schema": 2, **JOBS}, "at: 12s..15s"),
-        ("lease", {"at": "17s"}, {"schema": 2}, "`at: 17s..19s` with `duration: 20s`"),
-        ("lease", {"at": "17s"}, {"schema": 2, "expect": {"availability": ">= 9%"}}, "(try `at: 15s..17s`)"),
+        ("lease", {"at": "12s"}, {"warm_up": "0s", **JOBS}, "at: 12s..15s"),
+        ("lease", {"at": "17s"}, {"warm_up": "0s"}, "`at: 17s..19s` with `duration: 20s`"),
+        (
+            "lease",
+            {"at": "17s"},
+            {"warm_up": "0s", "expect": {"availability": ">= 9%"}},
+            "(try `at: 15s..17s`)",
+        ),
         ("lease", {"every": "8s"}, {}, "jitter: 2s"),
         ("lease", {"every": "8s", "jitter": "2s"}, {}, ""),
-        ("lease", {"rate": "1/min"}, {"schema": 2}, ""),
-        ("raft", {"at": "12s"}, {"schema": 2}, ""),
+        ("lease", {"rate": "1/min"}, {"warm_up": "0s"}, ""),
+        ("raft", {"at": "12s"}, {"warm_up": "0s"}, ""),
     ],
     ids=str,
 )

@@ -87,7 +87,7 @@ class Cell:
         if self.use_case == "database-primary":
             sides = [["leader", "c1"], [peers, "c2"]]
         strike = {"at": f"{STRIKE_NS}ns", "for": "9s"}
-        crash = {"at": strike["at"], "crash": "leader", "restart_after": "9s"}
+        crash = {"at": strike["at"], "crash": "leader", "for": "9s"}
         cut = {**strike, "partition": sides}
         faults: dict[str, list[Entry]] = {
             "none": [],

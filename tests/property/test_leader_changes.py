@@ -229,7 +229,7 @@ def test_what_follows_a_failover_does_not_move_the_distribution(protocol: str, i
 def test_earlier_changes_do_not_move_the_median(protocol: str) -> None:
     """One change in each of 20 runs has the median of ten in each of two, or of one after a handover."""
     coverage = Coverage(protocol, is_whole=True)
-    handover = {"at": time(protocol, 1), "stop": "leader", "restart_after": time(protocol, 0.5)}
+    handover = {"at": time(protocol, 1), "stop": "leader", "for": time(protocol, 0.5)}
     crash, _, _, isolation, _ = matrix.leader_faults(protocol)
 
     for entry in (crash, isolation):
@@ -260,7 +260,7 @@ def decoys(protocol: str) -> list[Entry]:
         {**often, "degrade": {"to": "resources", "latency": "10ms"}},
         {**often, "isolate": "resources"},
         {**often, "slow": "contenders", "factor": "1x"},
-        {"every": time(protocol, 0.21), "stop": "resources", "restart_after": time(protocol, 0.05)},
+        {"every": time(protocol, 0.21), "stop": "resources", "for": time(protocol, 0.05)},
     ]
 
 

@@ -96,7 +96,7 @@ def _folder(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr("leadersim._explain.ablation.FAILURES_WANTED", 5)
     monkeypatch.setattr("leadersim._explain.ablation.CONFIRMING_FAILURES", 5)
     for name, written in SCENARIOS.items():
-        scenario = {"schema": 2, "name": name, "duration": "50s", "network": {"latency": "1ms"}} | written
+        scenario = {"warm_up": "0s", "name": name, "duration": "50s", "network": {"latency": "1ms"}} | written
         (tmp_path / f"{name}.yaml").write_text(yaml.safe_dump(scenario, sort_keys=False), "utf-8")
     (tmp_path / "etcd.yml").write_text("name: a\nheartbeat-interval: 100\nelection-timeout: 1000\n", "utf-8")
     monkeypatch.chdir(tmp_path)

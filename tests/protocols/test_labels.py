@@ -61,7 +61,7 @@ def test_every_built_in_message_class_declares_a_label() -> None:
 @pytest.mark.slow
 @pytest.mark.parametrize("protocol", [name for name in BUILT_IN if name != "patroni"])
 def test_the_labels_in_a_full_trace_are_short_operations(protocol: str) -> None:
-    crash = {"at": "20s", "crash": "n1", "restart_after": "5s"}
+    crash = {"at": "20s", "crash": "n1", "for": "5s"}
     # With this recipe, each put triggers the next one, so only the latency limits the cost of a run.
     keys = {"network": {"latency": "40ms"}} if protocol == "etcd-naive-key-per-node" else {}
     result = leadersim.run({"duration": "30s", "protocol": protocol, "faults": [crash], **keys}, trace="full")

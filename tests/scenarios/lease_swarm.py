@@ -31,7 +31,7 @@ def lease_swarm(seed: int, protocols: tuple[str, ...], fenced: bool = True) -> E
     """Return the scenario of that seed, a mapping for `sim.run.run`; protocols take turns."""
     draws = Seed(seed).stream("lease swarm")
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": f"lease-swarm-{seed}",
         "description": "Everything is drawn from the seed.",
         "duration": "7s",
@@ -142,8 +142,8 @@ def _far(draws: Stream) -> str:
 _ACTIONS: tuple[Any, ...] = (
     lambda draws, who, length: {"pause": who, "for": length},
     lambda draws, who, length: {"pause": "leader", "for": length},
-    lambda draws, who, length: {"crash": who, "restart_after": length},
-    lambda draws, who, length: {"crash": "r1", "restart_after": length},
+    lambda draws, who, length: {"crash": who, "for": length},
+    lambda draws, who, length: {"crash": "r1", "for": length},
     lambda draws, who, length: {"partition": [["leader"], ["servers"]], "for": length},
     lambda draws, who, length: {"cut": {"from": who, "to": "resources"}, "mode": "hold", "for": length},
     lambda draws, who, length: {"cut": {"from": who, "to": "all"}, "mode": "hold", "for": length},

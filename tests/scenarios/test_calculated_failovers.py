@@ -171,7 +171,7 @@ def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) 
     # The crash meets every phase of the timers, and a run goes on until its failover is complete.
     at, duration = ("2s..3s", "4s") if protocol == "raft" else ("20s..30s", "31s")
     scenario = {
-        "schema": 2, "name": "crash", "duration": duration, "network": {"latency": "1ms"},
+        "warm_up": "0s", "name": "crash", "duration": duration, "network": {"latency": "1ms"},
         "protocol": {"name": protocol, "nodes": 5 if protocol == "raft" else 2},
         "faults": [{"at": at, "crash": "leader"}],
     }  # fmt: skip

@@ -27,7 +27,7 @@ def kubernetes(**fault: Any) -> Callable[[int], dict[str, Any]]:
     The fault strikes at another phase of the timers in each run.
     """
     return lambda seed: {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "kubernetes",
         "description": "The holder of a Kubernetes lease fails.",
         "duration": "90s",

@@ -21,7 +21,7 @@ RATES = (-0.25, -0.05, -0.01, -0.001, 0.001, 0.01, 0.05, 0.25)
 def with_wrong_clock(of: str, rate: float) -> dict[str, Any]:
     """Return a run in which the clocks of `of` are off by `rate`, from before the last renewals."""
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "clocks",
         "description": "One clock is wrong.",
         "duration": "13s",

@@ -44,7 +44,7 @@ def faults(draw: Stream) -> list[dict[str, Any]]:
     kinds: list[dict[str, Any]] = [
         {"rate": "20/min", "pause": draw.choice(who), "for": draw.choice(("300ms", "1s", "3s"))},
         {"rate": "10/min", "isolate": draw.choice(who), "for": "2s"},
-        {"rate": "8/min", "crash": draw.choice((*who, "r1", "a server")), "restart_after": "500ms"},
+        {"rate": "8/min", "crash": draw.choice((*who, "r1", "a server")), "for": "500ms"},
         {"rate": "10/min", "clock": {"of": "a contender", "step": draw.choice(("-3s", "5s"))}},
     ]
     return [{"from": "1s", **kind} for kind in draw.subset(kinds, draw.randrange(1, 4))]
@@ -60,7 +60,7 @@ def swarm(seed: int, fenced: bool) -> dict[str, Any]:
         "duplicate": "3%" if draw.chance(0.3) else "0%",
     }
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": f"workload-swarm-{seed}",
         "description": "Everything is drawn from the seed.",
         "duration": "15s",

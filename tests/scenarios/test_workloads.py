@@ -29,7 +29,7 @@ def workload_scenario(
 ) -> dict[str, Any]:
     """Return a scenario of a few seconds."""
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "workload",
         "description": "A workload on a protocol.",
         "duration": "8s",
@@ -143,7 +143,7 @@ def test_a_limiter_that_counts_in_memory_gives_each_leader_a_whole_budget(
     reload_counts: bool, admitted: int
 ) -> None:
     workload = {"name": "rate-limiter", "limit": 10, "window": "1h", "reload_counts": reload_counts}
-    faults = [{"at": at, "crash": "leader", "restart_after": "1s"} for at in ("3s", "6s")]
+    faults = [{"at": at, "crash": "leader", "for": "1s"} for at in ("3s", "6s")]
 
     result = run(
         {"warm_up": "0s", "duration": "9s", "protocol": "raft", "workload": workload, "faults": faults}

@@ -26,7 +26,7 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
         notifications["after" if service.host.now() >= CRASH_NS else "before"] += 1
 
     scenario: dict[str, Any] = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "herd",
         "description": "The leader is killed when all have entered.",
         "duration": "25s",
@@ -49,14 +49,14 @@ def split_brain(recipe: str, seed: int) -> Any:
     No guarantee may be violated.
     """
     scenario: dict[str, Any] = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "news",
         "description": "The news of the one who joins is the last thing that the leader hears.",
         "duration": "40s",
         "protocol": {"name": "zookeeper", "recipe": recipe},
         "network": {"latency": "1ms"},
         "faults": [
-            {"at": "5s", "crash": "a follower", "restart_after": "19s"},
+            {"at": "5s", "crash": "a follower", "for": "19s"},
             {"at": "20s", "isolate": "leader", "direction": "out"},
             {"at": "25s", "isolate": "leader"},
         ],

@@ -29,7 +29,7 @@ from sim.trace.records import (
     Started,
     Violated,
 )
-from tests.support.handmade_runs import assessed
+from tests.support.synthetic_runs import assessed
 
 S = 1_000_000_000
 NODES = ("n1", "n2", "n3")

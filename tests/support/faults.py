@@ -15,7 +15,7 @@ from sim.run import build
 def scenario(faults: Sequence[dict[str, Any]] = (), **parts: Any) -> dict[str, Any]:
     """Return a scenario of three Raft servers on a network that takes 1 ms; `parts` replace its keys."""
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "small-world",
         "description": "A world for a test.",
         "duration": "10s",

@@ -20,7 +20,7 @@ GOLDEN = 0.6180339887498949
 def world_of(protocol: str, spec: ProtocolSpec | None = None, **blocks: Any) -> Topology:
     """Return the layout of a scenario; `settings` are the protocol's, `spec` takes the protocol's place."""
     settings: Mapping[str, Any] = blocks.pop("settings", {})
-    usual = {"schema": 2, "name": "trial", "description": "One of many.", "duration": "300s"}
+    usual = {"warm_up": "0s", "name": "trial", "description": "One of many.", "duration": "300s"}
     return Topology(from_dict({**usual, **blocks, "protocol": {"name": protocol, **settings}}), spec)
 
 

@@ -20,7 +20,7 @@ NETWORK = {"latency": {"uniform": ["1ms", "3ms"]}}
 
 def completed(written: Written) -> Written:
     """Return a scenario with the keys that the table leaves out."""
-    return {"schema": 2, "network": NETWORK} | written
+    return {"warm_up": "0s", "network": NETWORK} | written
 
 
 def load_completed(written: Written) -> Scenario:

@@ -17,7 +17,7 @@ _LEASE = {
     "network": {"latency": "2ms"},
 }
 _RAFT = {
-    "schema": 2,
+    "warm_up": "0s",
     "duration": "10s",
     "protocol": {"name": "raft", "nodes": 3},
     "network": {"latency": {"uniform": ["1ms", "3ms"]}},

@@ -201,7 +201,7 @@ def probes(world: World, nodes: int, blocks: dict[str, Any]) -> Topology:
     )
     usual = from_dict(
         {
-            "schema": 2,
+            "warm_up": "0s",
             "name": "test",
             "description": "Probes.",
             "duration": "10s",

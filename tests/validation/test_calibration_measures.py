@@ -26,8 +26,8 @@ from sim.trace.records import (
     RunStarted,
     Started,
 )
-from tests.support.handmade_runs import assessed
 from tests.support.scenarios import scenario_file
+from tests.support.synthetic_runs import assessed
 from validation.calibration import measures
 
 NODES = ("n1", "n2", "n3")

@@ -214,7 +214,7 @@ def test_etcd_takes_its_timers_as_they_were_measured() -> None:
     assert {
         "protocol.nodes": 5, "protocol.preset": "etcd-3.4", "protocol.heartbeat_interval": "50000us",
         "protocol.election_timeout": "2000000us", "protocol.pre_vote": True,
-        "network.latency": {"uniform": ["5050us", "5250us"]}, "faults.0.restart_after": "10000000us",
+        "network.latency": {"uniform": ["5050us", "5250us"]}, "faults.0.for": "10000000us",
     }.items() <= dict(settings_of(models.etcd_members, trials)).items()  # fmt: skip
 
 

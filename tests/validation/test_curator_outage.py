@@ -23,10 +23,9 @@ FAULT_S = 20
 def test_a_latch_leads_again_when_the_real_one_did(fault: str, outage_s: str) -> None:
     """The simulated server is away for as long as the real one, which had to start Java."""
     trials = [trial for trial in TRIALS if (trial["fault"], trial["outage_s"]) == (fault, outage_s)]
-    length = "for" if fault == "pause" else "restart_after"
     simulated_s = []
     for seed, trial in enumerate(trials * 4):
-        outage = {"at": f"{FAULT_S}s", fault: "s1", length: f"{trial['serving_s']}s"}
+        outage = {"at": f"{FAULT_S}s", fault: "s1", "for": f"{trial['serving_s']}s"}
         result = leadersim.run({"duration": "60s", "protocol": CURATOR, "faults": [outage]}, seed=seed)
         before, after = (record for record in result.records if type(record) is BecameLeader)
         simulated_s.append(after.at_ns / SECOND - FAULT_S)

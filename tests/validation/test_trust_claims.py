@@ -126,7 +126,7 @@ def test_readme_counts_the_bugs_that_were_found() -> None:
 
 def test_the_guide_to_choosing_quotes_the_default_timeouts() -> None:
     raft, lease, zookeeper = (
-        leadersim.from_dict({"schema": 2, "duration": "1s", "protocol": name}).protocol.parameters
+        leadersim.from_dict({"warm_up": "0s", "duration": "1s", "protocol": name}).protocol.parameters
         for name in ("raft", "lease", "zookeeper")
     )
     low, high = raft.election_timeout

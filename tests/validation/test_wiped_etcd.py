@@ -42,7 +42,7 @@ def test_the_same_members_exit_and_rejoin(row: dict[str, str]) -> None:
     )
     wiped_roles, killed_roles, down_s = measure_etcd_wipe.EXPERIMENTS[row["wiped"]]
     wiped = [nodes[role] for role in wiped_roles]
-    faults: list[dict[str, object]] = [{"at": f"{WIPED_AT_S}s", "wipe": wiped, "restart_after": f"{down_s}s"}]
+    faults: list[dict[str, object]] = [{"at": f"{WIPED_AT_S}s", "wipe": wiped, "for": f"{down_s}s"}]
     faults += [{"at": f"{WIPED_AT_S}s", "crash": nodes[role]} for role in killed_roles]
 
     cluster = at(world(faults, protocol=protocol, duration="1min"), END_MS)

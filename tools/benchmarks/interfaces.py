@@ -64,7 +64,7 @@ INTERFACES = (
     _command("run x.yaml --seeds 5 -o saved --jobs 1", (5, 5)),
     _command("report saved -o x.html", (1, 1)),
     _command("compare x.yaml --protocol raft,lease --seeds 5 --jobs 1", (1, 1)),
-    #    _command("explain x.yaml --jobs 1", (1, 1)),
+    _command("explain x.yaml --jobs 1", (1, 1)),
     _command("fuzz raft x.yaml --cases 100 --jobs 1", (1, 1)),
     Interface("Python: tables, plot and card", _PYTHON, (1, 1)),
     Interface("pytest, 5 seeds", "import pytest; exit(pytest.main(['-q', 'test_x.py']))", (5, 5)),

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: fuzz-etcdraft
 description: 'convergence is violated: no leader served after everything except n1 was healed'
 seed: 10

@@ -158,7 +158,6 @@ def etcd_members(group: Group, hit: Hit) -> Settings:
     """Return how members alone are set; one leader after the other is hit, each when all are well again."""
     known = configured(group, _ETCD)
     election = known["election_ms"]
-    ends = "for" if hit.action in ("cut", "pause") else "restart_after"
     # When a cut heals, the old leader deposes the new one with its higher term: one election more.
     elections = 3 if hit.action == "cut" else 2
     return {
@@ -170,7 +169,7 @@ def etcd_members(group: Group, hit: Hit) -> Settings:
         "faults.0.times": max(1, len(group.trials)),
         "faults.0.delay": "0ms",
         "faults.0.jitter": us(2 * election),
-        f"faults.0.{ends}": us(AWAY * election),
+        "faults.0.for": us(AWAY * election),
     }
 
 

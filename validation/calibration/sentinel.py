@@ -36,7 +36,7 @@ def scenario(group: measured.Group) -> dict[str, Any]:
     faults: dict[str, dict[str, Any]] = {
         "kill": {"crash": "n1"},
         "stop": {"stop": "n1"},
-        "restart": {"crash": "n1", "restart_after": length},
+        "restart": {"crash": "n1", "for": length},
         "pause": {"pause": "n1", "for": length},
         "partition": {"partition": [["n1", "c1"], ["others"]], "for": length},
         "partition-with-sentinel": {"partition": [["n1", "s1", "c1"], ["others"]], "for": length},

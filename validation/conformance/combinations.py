@@ -119,7 +119,7 @@ class Combination:
         start = self.library.warm_up(self.settings)
         time = {} if "when" in disturbance.fault else {"at": f"{ms(start)}..{ms(1.25 * start)}"}
         return {
-            "schema": 2,
+            "warm_up": "0s",
             "duration": ms(1.25 * start + disturbance.observed),
             "protocol": protocol,
             "network": NETWORK,
@@ -162,7 +162,7 @@ def _raft(timeout: float, patience: float) -> dict[str, Disturbance]:
             {"degrade": {"to": "leader", "latency": ms(0.9 * patience)}, "for": ms(3 * timeout)}, 7 * timeout
         ),
         "absent followers": Disturbance(
-            {"crash": "followers", "restart_after": ms(3 * timeout)}, 9 * timeout, blocks=3 * timeout
+            {"crash": "followers", "for": ms(3 * timeout)}, 9 * timeout, blocks=3 * timeout
         ),
         # With less loss, so few runs lose their leader that a model which never did would agree.
         "packet loss": Disturbance({"degrade": {"loss": "35%"}, "for": ms(8 * timeout)}, 8 * timeout),
@@ -246,9 +246,7 @@ def _lease(settings: Settings) -> dict[str, Disturbance]:
         return Disturbance(fault, 2 * lease + takeover)
 
     def absent(length: float) -> Disturbance:
-        return Disturbance(
-            {"crash": "servers", "restart_after": ms(length)}, length + takeover, blocks=length
-        )
+        return Disturbance({"crash": "servers", "for": ms(length)}, length + takeover, blocks=length)
 
     return {
         "kill": Disturbance({"crash": "leader"}, takeover, background=UNTIL_REPLACED),

@@ -15,7 +15,7 @@ from tests.support.paths import ROOT
 
 PAGE = ROOT / "validation" / "gallery.md"
 FAULTS = {
-    "killed": {"crash": "leader", "restart_after": "5s"},
+    "killed": {"crash": "leader", "for": "5s"},
     # Longer than every lease, but over before Linux gives up the data of a closed connection.
     "partitioned for 40 s": {"isolate": "leader", "for": "40s"},
     "paused for 30 s": {"pause": "leader", "for": "30s"},
@@ -118,7 +118,7 @@ def _outage(runs: Sequence[leadersim.Result], fault: dict[str, str]) -> str:
     if not all(outage.recovered for outage, _ in outages):
         return "no leader until the run ends"
     longest, run = max(outages, key=lambda each: each[0].duration_ns)
-    away_s = float((fault.get("for") or fault["restart_after"]).removesuffix("s"))
+    away_s = float(fault["for"].removesuffix("s"))
     # A successor that is elected after the outage has not ended it.
     is_replaced = any(
         change.new.node != change.old.node and longest.from_ns <= change.new.since_ns <= longest.to_ns

@@ -123,8 +123,8 @@ class Testbed:
                 yield at_s, partial(self.power_off, node)
             case _:
                 raise ValueError(f"this fault cannot be recorded: {fault}")
-        if "restart_after" in fault:
-            yield at_s + seconds(fault["restart_after"]), partial(self.start, node)
+        if "for" in fault and fault.keys() & {"crash", "power_off"}:
+            yield at_s + seconds(fault["for"]), partial(self.start, node)
 
     def run(self) -> dict[str, list[Any]]:
         """Play the timeline, and return the observations of each node."""

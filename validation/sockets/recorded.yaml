@@ -128,7 +128,7 @@ recordings:
       n2: accept, accept, recv, close, recv, recv
       faults:
       - {at: 2s, isolate: n1, for: 9s}
-      - {at: 5s, crash: n1, restart_after: 2s}
+      - {at: 5s, crash: n1, for: 2s}
     observed:
       n1:
       - [1.005, 'connect: ok']
@@ -267,7 +267,7 @@ recordings:
       n2: accept
       n2 restarted: accept
       faults:
-      - {at: 2s, power_off: n2, restart_after: 9s}
+      - {at: 2s, power_off: n2, for: 9s}
     observed:
       n1:
       - [1.001, 'connect: ok']
@@ -284,7 +284,7 @@ recordings:
       n2: accept, at 20, send hello, recv
       faults:
       - {at: 2s, isolate: n1, for: 9s}
-      - {at: 5s, power_off: n1, restart_after: 2s}
+      - {at: 5s, power_off: n1, for: 2s}
     observed:
       n1:
       - [1.006, 'connect: ok']

@@ -40,7 +40,7 @@ restart in a partition, and the new write overtakes the old:
   n1: connect, at 3, send old
   n1 restarted: at 12, connect, send new
   n2: accept, accept, recv, close, recv, recv
-  faults: [{at: 2s, isolate: n1, for: 9s}, {at: 5s, crash: n1, restart_after: 2s}]
+  faults: [{at: 2s, isolate: n1, for: 9s}, {at: 5s, crash: n1, for: 2s}]
 
 close in a partition of 60 s:
   n1: connect, at 3, send late, at 5, close
@@ -80,12 +80,12 @@ power loss of the receiver, which returns:
   n1: connect, at 3, send request, recv, close, connect
   n2: accept
   n2 restarted: accept
-  faults: [{at: 2s, power_off: n2, restart_after: 9s}]
+  faults: [{at: 2s, power_off: n2, for: 9s}]
 power loss of a machine with an orphan:
   n1: connect, at 3, send late, exit
   n1 restarted: at 8
   n2: accept, at 20, send hello, recv
-  faults: [{at: 2s, isolate: n1, for: 9s}, {at: 5s, power_off: n1, restart_after: 2s}]
+  faults: [{at: 2s, isolate: n1, for: 9s}, {at: 5s, power_off: n1, for: 2s}]
 
 # With a cut in one direction, the server sees whether the client sends a reset when it gives up.
 keep-alive gives up:

@@ -80,8 +80,8 @@ def test_the_refused_connections_that_a_lease_survives() -> None:
     deadline, retry, outage = seconds(SYMPTOMS["lease-unreachable"].remedy)
     settings, crash = timers(15, deadline, retry), {"at": "10s..12s", "crash": "servers"}
 
-    assert not losses_s("kubernetes", crash | {"restart_after": f"{outage - 0.1}s"}, settings=settings)
-    assert losses_s("kubernetes", crash | {"restart_after": f"{outage + 0.5}s"}, settings=settings)
+    assert not losses_s("kubernetes", crash | {"for": f"{outage - 0.1}s"}, settings=settings)
+    assert losses_s("kubernetes", crash | {"for": f"{outage + 0.5}s"}, settings=settings)
 
 
 def test_the_failover_of_check_after_a_silent_connection_is_that_of_real_kubernetes() -> None:

@@ -12,7 +12,7 @@ PAUSE = {"when": {"event": "leader_elected"}, "pause": "that node", "for": "5s"}
 def lock_scenario(lock: str, faults: list[dict[str, Any]], **settings: Any) -> dict[str, Any]:
     """Return a one-minute scenario for the service of that name in `lock.py`."""
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "lock",
         "description": "Three copies of a service want a lock.",
         "duration": "60s",

@@ -51,7 +51,7 @@ def test_a_prepared_statement_is_shown_as_its_sql() -> None:
 @pytest.mark.slow
 def test_explain_shows_the_statements_of_a_hosted_program() -> None:
     row = next(row for row in ROWS if row.module == "documented.psycopg_advisory")
-    crash = {"at": "2s", "crash": "s1", "restart_after": "1s"}
+    crash = {"at": "2s", "crash": "s1", "for": "1s"}
 
     chain = chain_of(scenario(row, crash, 8) | {"seed": 1}, FailureSignature("exclusive_leadership"))
 
@@ -62,7 +62,7 @@ def test_explain_shows_the_statements_of_a_hosted_program() -> None:
 def test_explain_does_not_call_the_number_of_a_hosted_leadership_a_term() -> None:
     """The program's lock has no terms. leadersim only numbers its leaderships."""
     row = next(row for row in ROWS if row.module == "documented.psycopg_advisory")
-    crash = {"at": "2s", "crash": "s1", "restart_after": "1s"}
+    crash = {"at": "2s", "crash": "s1", "for": "1s"}
 
     chain = chain_of(scenario(row, crash, 8) | {"seed": 1}, FailureSignature("exclusive_leadership"))
 

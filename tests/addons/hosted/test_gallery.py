@@ -42,8 +42,8 @@ def same_elsewhere(row: Row, seeds: range) -> None:
 def test_a_library_survives_a_crash_a_stop_a_partition_and_a_pause(row: Row) -> None:
     """Each fault ends a leadership. The leaders of kazoo and python-redis-lock do not check the clock."""
     faults = [
-        {"at": "10s", "crash": "leader", "restart_after": "5s"},
-        {"at": "55s", "stop": "leader", "restart_after": "5s"},
+        {"at": "10s", "crash": "leader", "for": "5s"},
+        {"at": "55s", "stop": "leader", "for": "5s"},
         {"at": "90s", "isolate": "leader", "for": "30s"},
         {"at": "140s", "pause": "leader", "for": "30s"},
     ]

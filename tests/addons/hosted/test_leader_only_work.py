@@ -23,7 +23,7 @@ CUT = {"at": "6.9s", "isolate": "n1", "for": "3s"}
 def run_two_copies(spec: str, settings: dict[str, Any], seed: int = 1, **keys: Any) -> leadersim.Result:
     """Run two copies of a service of `cases`."""
     protocol = {"name": f"{CASES}.{spec}", "nodes": 2, **settings}
-    scenario = {"schema": 2, "duration": "16s", "protocol": protocol, "nodes": {"restart": "never"}}
+    scenario = {"warm_up": "0s", "duration": "16s", "protocol": protocol, "nodes": {"restart": "never"}}
     return leadersim.run(scenario | keys, seed=seed)
 
 

@@ -51,7 +51,7 @@ def real() -> dict[str, Future[Outcome]]:
 def program_scenario(name: str, faults: list[dict[str, Any]]) -> dict[str, Any]:
     """Return a scenario that runs one program once."""
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "program",
         "description": "One program runs to its end.",
         "duration": "20s",

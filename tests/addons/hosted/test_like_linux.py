@@ -43,7 +43,7 @@ def simulate(timeline: dict[str, Any]) -> dict[str, list[Any]]:
         "timeline": json.dumps(timeline),
     }
     scenario = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "sockets",
         "description": "A client and a server.",
         "duration": f"{DURATION_S}s",

@@ -24,7 +24,7 @@ def run_program(
         "program": program,
         "argument": argument,
     }
-    scenario = {"schema": 2, "name": "machines", "description": "Two nodes.", "duration": "40s"}
+    scenario = {"warm_up": "0s", "name": "machines", "description": "Two nodes.", "duration": "40s"}
     return leadersim.run(
         scenario | {"protocol": protocol, "nodes": {"restart": "never"}, "faults": list(faults), **keys},
         seed=seed,
@@ -61,7 +61,7 @@ def test_a_crash_loses_buffers_and_a_power_failure_what_was_not_synced(
     fault: str, left: dict[str, str]
 ) -> None:
     """The page cache belongs to the machine."""
-    assert returned(run_program("files", {"at": "1s", fault: "n1", "restart_after": "1s"})) == {"n1": left}
+    assert returned(run_program("files", {"at": "1s", fault: "n1", "for": "1s"})) == {"n1": left}
 
 
 def test_fsync_waits_for_the_disk() -> None:
@@ -100,7 +100,7 @@ def test_other_nodes_cannot_reach_the_loopback_interface() -> None:
 def test_a_node_describes_itself_and_not_this_computer() -> None:
     """In cgroups(7), "0::/" is the root of the unified hierarchy. A reboot changes only the boot id."""
     first = returned(run_program("probing"))
-    rebooted = returned(run_program("probing", {"at": "1s", "power_off": "n1", "restart_after": "1s"}))["n1"]
+    rebooted = returned(run_program("probing", {"at": "1s", "power_off": "n1", "for": "1s"}))["n1"]
 
     assert (first["n1"]["markers"], first["n1"]["cgroups"], first["n1"]["own link"]) == ([], {"0::/\n"}, True)
     assert len(first["n1"]["processors"]) == 1
@@ -271,7 +271,7 @@ def test_redis_forgets_the_blocking_command_of_a_killed_client() -> None:
         "program": "blocked_in_redis",
     }
     scenario = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "redis",
         "description": "Two nodes.",
         "duration": "5s",
@@ -286,7 +286,7 @@ def test_redis_forgets_the_blocking_command_of_a_killed_client() -> None:
 
 def test_writes_are_counted_however_the_function_was_imported() -> None:
     """`from colorsys import ...` runs after the function has been wrapped. A wrong name is refused."""
-    scenario = {"schema": 2, "name": "writes", "description": "One node.", "duration": "5s"}
+    scenario = {"warm_up": "0s", "name": "writes", "description": "One node.", "duration": "5s"}
     protocol = {"name": "tests.addons.hosted.machines:WRITING", "nodes": 1, "program": "writing"}
 
     assert leadersim.run(scenario | {"protocol": protocol}).writes_accepted == 3
@@ -301,7 +301,7 @@ def test_redis_serves_the_client_that_has_been_blocked_longest() -> None:
         "nodes": 1,
         "program": "queueing_in_redis",
     }
-    scenario = {"schema": 2, "name": "redis", "description": "One node.", "duration": "5s"}
+    scenario = {"warm_up": "0s", "name": "redis", "description": "One node.", "duration": "5s"}
     result = leadersim.run(scenario | {"protocol": protocol, "nodes": {"restart": "never"}})
 
     assert returned(result) == {"n1": [0, 1, 2]}

@@ -73,7 +73,7 @@ def counts(property: str = "exclusive_leadership", **parts: Any) -> bool:
         ({"at": "3s", "clock": {"of": "s1", "step": "10s"}}, "clock_error", "10s", "1s"),
         (delay("8s"), "delay", "8s", "1s"),  # no slow message has arrived yet when the lock expires
         (DELETE, "lost_state", True, False),
-        ({"at": "3s", "wipe": "s1", "restart_after": "1ms"}, "lost_state", True, False),
+        ({"at": "3s", "wipe": "s1", "for": "1ms"}, "lost_state", True, False),
     ],
 )
 def test_a_violation_counts_only_within_the_limit(
@@ -109,7 +109,7 @@ def test_peers_without_a_disk_can_be_required_to_tolerate_that(is_required: bool
     faults = [
         {"at": "0s", "partition": [["n1"], ["n2"]], "for": "3s"},
         {"at": "0s", "clock": {"of": "n3", "rate": "-90%"}, "for": "3s"},
-        {"when": {"event": "leader_elected"}, "crash": "n3", "restart_after": "1ms"},
+        {"when": {"event": "leader_elected"}, "crash": "n3", "for": "1ms"},
     ]
     parts = {
         "protocol": {"name": f"{peers.__name__}:IN_MEMORY", "bug": "no_files"},

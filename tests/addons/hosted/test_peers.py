@@ -31,7 +31,7 @@ def run_peers(name: str, *faults: dict[str, Any], **settings: Any) -> leadersim.
 
 
 def restart_of_voter(action: str) -> dict[str, Any]:
-    return {"when": {"event": "leader_elected"}, action: "n3", "restart_after": "1ms"}
+    return {"when": {"event": "leader_elected"}, action: "n3", "for": "1ms"}
 
 
 @pytest.mark.slow
@@ -103,7 +103,7 @@ def test_late_votes_may_elect_the_leader_of_an_old_term() -> None:
 def test_a_rank_is_no_term() -> None:
     """n3 leads first. After the restart, only n1 and n2 can."""
     slow = {"at": "0s", "clock": {"of": ["n1", "n2"], "rate": "-90%"}, "for": "1s"}
-    restart = {"at": "2s", "crash": ["n1", "n2"], "restart_after": "1ms"}
+    restart = {"at": "2s", "crash": ["n1", "n2"], "for": "1ms"}
     verdict = run_peers("SPEC", slow, restart, {"at": "2s", "crash": "n3"}, claim="rank").verdict
 
     assert list_failed_properties(verdict) == ("token_order",), "it counts despite the slow clocks"
@@ -111,14 +111,14 @@ def test_a_rank_is_no_term() -> None:
 
 def test_a_lower_token_long_after_a_higher_one_is_no_late_election() -> None:
     """n3 leads first, since the others begin their timeouts again. They have then run for long enough."""
-    late = {"at": "299ms", "crash": ["n1", "n2"], "restart_after": "1ms"}
+    late = {"at": "299ms", "crash": ["n1", "n2"], "for": "1ms"}
     verdict = run_peers("TIMED", late, {"at": "3s", "crash": "n3"}, claim="rank").verdict
 
     assert [each.property for each in verdict.violations] == ["token_order"]
 
 
 def test_two_leaders_at_a_time_count_despite_lost_state() -> None:
-    restart = {"at": "100ms", "crash": "n1", "restart_after": "1ms"}
+    restart = {"at": "100ms", "crash": "n1", "for": "1ms"}
 
     assert list_failed_properties(run_peers("IN_MEMORY", restart, ISOLATION, claim="deadline").verdict) == (
         "exclusive_leadership",

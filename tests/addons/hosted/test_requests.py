@@ -87,7 +87,7 @@ def test_each_copy_must_lead_after_the_one_before_was_killed(name: str, stuck: i
 
 
 def test_a_wait_on_a_half_open_connection_does_not_count() -> None:
-    fault = {"at": "1s", "power_off": "s1", "restart_after": "1s"}
+    fault = {"at": "1s", "power_off": "s1", "for": "1s"}
     liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
     run = leadersim.run(planted_scenario("WAITING", fault, nodes=1, liveness=liveness))
 
@@ -96,14 +96,14 @@ def test_a_wait_on_a_half_open_connection_does_not_count() -> None:
 
 
 def test_a_half_open_connection_that_only_redis_keeps_breaks_no_assumption() -> None:
-    fault = {"at": "1s", "power_off": "n1", "restart_after": "1s"}
+    fault = {"at": "1s", "power_off": "n1", "for": "1s"}
     liveness = {"heal_at": "3s", "within": "6s", "each_must_lead": True}
     run = leadersim.run(planted_scenario("CONNECTED", fault, liveness=liveness))
 
     assert set(list_failed_properties(run.verdict)) == {"progress"}
 
 
-RESTART = {"at": "300ms", "crash": "s1", "restart_after": "1ms"}
+RESTART = {"at": "300ms", "crash": "s1", "for": "1ms"}
 
 
 @pytest.mark.parametrize(("name", "is_guaranteed"), [("WITHOUT_DEADLINE", False), ("BOASTFUL", True)])

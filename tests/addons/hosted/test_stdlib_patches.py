@@ -19,7 +19,7 @@ from tests.addons.hosted.support import lock_scenario
 def asking(**settings: str) -> dict[str, Any]:
     """Return a scenario with the service that makes these calls."""
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "questions",
         "description": "One run depends on many answers.",
         "duration": "30s",

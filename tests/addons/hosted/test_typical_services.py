@@ -17,7 +17,7 @@ from tests.support.paths import ROOT
 from tests.support.verdicts import list_reasons
 
 pytestmark = pytest.mark.slow
-CRASH = {"at": "20s", "crash": "leader", "restart_after": "30s"}
+CRASH = {"at": "20s", "crash": "leader", "for": "30s"}
 
 
 def run_service(case: str, *faults: dict[str, Any]) -> leadersim.Result:
@@ -80,7 +80,7 @@ def test_a_programming_error_fails_the_run(case: str, exception: str) -> None:
 
 def test_a_service_that_releases_its_lock_at_sigterm_hands_over_at_once() -> None:
     """The standbys ask twice a second, and the lease would last 20 s."""
-    result = run_service("releasing", {"at": "20s", "stop": "leader", "restart_after": "30s"})
+    result = run_service("releasing", {"at": "20s", "stop": "leader", "for": "30s"})
 
     assert (result.metrics["handover_time"] or 20) < 1
 

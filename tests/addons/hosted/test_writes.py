@@ -13,7 +13,7 @@ def run_billing(name: str, expected: str = "") -> leadersim.Result:
     """Run the service that lists `name`."""
     spec = f"{billing.__name__}:SPEC_{name.replace('.', '_')}"
     protocol = {"name": spec, "nodes": 1, "target": name, "expected": expected}
-    scenario = {"schema": 2, "name": "writes", "description": "One call.", "duration": "2s"}
+    scenario = {"warm_up": "0s", "name": "writes", "description": "One call.", "duration": "2s"}
     return leadersim.run(scenario | {"protocol": protocol})
 
 

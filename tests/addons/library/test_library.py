@@ -54,7 +54,7 @@ def named(spec: ProtocolSpec) -> str:
 
 
 def four_seconds_of(protocol: str, **keys: Any) -> dict[str, Any]:
-    return {"schema": 2, "duration": "4s", "protocol": {"name": protocol}, **keys}
+    return {"warm_up": "0s", "duration": "4s", "protocol": {"name": protocol}, **keys}
 
 
 def has_ended(pid: int) -> bool:

@@ -19,8 +19,8 @@ from analysis.sweep import Sweep
 from sim.trace.records import Record
 from tests.support.answers import codes
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import crash, elected, fault
-from tests.support.handmade_summaries import failover, summary_of
+from tests.support.synthetic_runs import crash, elected, fault
+from tests.support.synthetic_summaries import failover, summary_of
 
 LATENCY = "network.latency"
 

@@ -16,8 +16,8 @@ from analysis.sweep import Sweep
 from sim.trace.records import Record, Started, WriteReachedStore
 from tests.support.answers import main_table
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import crash, elected
-from tests.support.handmade_summaries import failover, summary_of
+from tests.support.synthetic_runs import crash, elected
+from tests.support.synthetic_summaries import failover, summary_of
 
 FENCED: dict[str, Any] = {"needs_quorum_to_serve": False, "resources": ("r1",), "fenced": True}
 SPLIT = [*elected(5 * S, "n2", 2), *crash(8 * S, "n1", 1)]

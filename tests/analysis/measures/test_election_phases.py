@@ -15,7 +15,7 @@ from sim.trace.records import (
     Record,
     Started,
 )
-from tests.support.handmade_runs import crash, crash_fault, elected, recorded, run
+from tests.support.synthetic_runs import crash, crash_fault, elected, recorded, run
 
 FIRST: list[Record] = [Campaigned(4, "a", 3), *elected(6, "a", 3), LeaderKnown(8, "b", "a", 3)]
 ELECTION: list[Record] = [

@@ -27,7 +27,7 @@ from sim.trace.records import (
     Started,
     WriteStalled,
 )
-from tests.support.handmade_runs import (
+from tests.support.synthetic_runs import (
     END,
     RECOVERY,
     TO_ELECT,
@@ -481,7 +481,7 @@ def test_the_restart_of_a_standby_does_not_clear_a_stalled_disk(restart_at: str)
         "protocol": {"name": "etcd", "preset": "etcd-3.4", "ttl": "3s", "write_interval": "1s"},
         "faults": [
             {"at": "4s", "disk": {"of": "service leader", "stall": True}, "for": "10s"},
-            {"at": restart_at, "crash": "a follower", "restart_after": "3s"},
+            {"at": restart_at, "crash": "a follower", "for": "3s"},
         ],
     }
 

@@ -258,7 +258,7 @@ def test_many_concurrent_writes_pass_unless_a_stale_read_is_added() -> None:
 
 
 def test_clients_write_distinct_values_even_after_a_restart() -> None:
-    crash = {"at": "1s", "crash": "c1", "restart_after": "100ms"}
+    crash = {"at": "1s", "crash": "c1", "for": "100ms"}
 
     assert leadersim.run({**SHORT, "faults": [crash]}).verdict.status == "pass"
 

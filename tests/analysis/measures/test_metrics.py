@@ -22,7 +22,7 @@ from sim.trace.records import (
     Violated,
     WriteReachedStore,
 )
-from tests.support.handmade_runs import (
+from tests.support.synthetic_runs import (
     BOUND,
     TO_ELECT,
     crash,

@@ -40,7 +40,7 @@ def run_with_faults_at_4_s(
         (
             RAFT,
             None,
-            {"crash": "followers", "restart_after": "6s"},
+            {"crash": "followers", "for": "6s"},
             OutageReason.NO_QUORUM,
         ),
         (
@@ -52,7 +52,7 @@ def run_with_faults_at_4_s(
         (
             LOCK,
             None,
-            {"crash": "contenders", "restart_after": "6s"},
+            {"crash": "contenders", "for": "6s"},
             OutageReason.NO_CANDIDATE,
         ),
         (
@@ -83,9 +83,7 @@ def test_a_reason_lasts_as_long_as_its_fault(
 
 def test_a_lock_server_that_is_down_is_no_lost_quorum() -> None:
     """The holder serves until its lease of 3 s ends. It renewed that up to 1 s before the crash."""
-    (outage,) = run_with_faults_at_4_s(
-        LOCK, None, {"crash": "servers", "restart_after": "6s"}
-    ).metrics.facts.outages
+    (outage,) = run_with_faults_at_4_s(LOCK, None, {"crash": "servers", "for": "6s"}).metrics.facts.outages
 
     assert outage.reason is OutageReason.NO_ELECTION
     assert 3 * SECOND <= outage.reason_downtime_ns <= 4.1 * SECOND
@@ -129,8 +127,8 @@ def test_an_outage_with_two_reasons_shows_both() -> None:
     result = run_with_faults_at_4_s(
         LOCK,
         None,
-        {"crash": "servers", "restart_after": "6s"},
-        {"at": "9s", "crash": ["n1", "n2"], "restart_after": "4s"},
+        {"crash": "servers", "for": "6s"},
+        {"at": "9s", "crash": ["n1", "n2"], "for": "4s"},
     )
     (outage,) = result.metrics.facts.outages
 

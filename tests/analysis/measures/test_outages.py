@@ -25,7 +25,7 @@ from sim.trace.records import (
     Started,
     WriteStalled,
 )
-from tests.support.handmade_runs import (
+from tests.support.synthetic_runs import (
     BOUND,
     END,
     RECOVERY,

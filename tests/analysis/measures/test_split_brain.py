@@ -18,7 +18,7 @@ from sim.trace.records import (
     Started,
     WriteReachedStore,
 )
-from tests.support.handmade_runs import (
+from tests.support.synthetic_runs import (
     END,
     TO_ELECT,
     crash,

@@ -15,8 +15,8 @@ from sim.trace.records import (
     Resumed,
 )
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import crash, elected
-from tests.support.handmade_summaries import ten_seconds
+from tests.support.synthetic_runs import crash, elected
+from tests.support.synthetic_summaries import ten_seconds
 
 
 @pytest.mark.parametrize(("heard", "end_ns"), [([LeaderKnown(7 * S, "n3", "n2", 2)], 7 * S), ([], 6 * S)])

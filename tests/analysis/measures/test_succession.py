@@ -12,7 +12,7 @@ from analysis.measures.succession import Leader, Replacement
 from analysis.measures.timeline import Timeline, build_timeline
 from protocols.quorum_rules import QuorumRules
 from sim.trace.records import Crashed, FaultStarted, LostLeadership, Paused, Record, Resumed, Started
-from tests.support.handmade_runs import (
+from tests.support.synthetic_runs import (
     END,
     TO_ELECT,
     TO_SERVE,

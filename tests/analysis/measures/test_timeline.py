@@ -20,7 +20,7 @@ from sim.trace.records import (
     Started,
     WriteStalled,
 )
-from tests.support.handmade_runs import END, TO_ELECT, crash, isolation, recorded, run
+from tests.support.synthetic_runs import END, TO_ELECT, crash, isolation, recorded, run
 
 SERVICE: list[Record] = [BecameLeader(5, "a", 1), ReadyToServe(8, "a", 1)]
 

@@ -26,8 +26,8 @@ from sim.errors import UserError
 from sim.trace.records import Record, Started
 from tests.support.cli_fakes import S
 from tests.support.figures import find_defects
-from tests.support.handmade_runs import crash, elected
-from tests.support.handmade_summaries import failover, summary_of
+from tests.support.synthetic_runs import crash, elected
+from tests.support.synthetic_summaries import failover, summary_of
 
 LATENCY = "network.latency"
 

@@ -26,7 +26,7 @@ from analysis.summary.varied import VariedNumber
 from analysis.sweep import Sweep
 from tests.support.cli_fakes import S
 from tests.support.figures import find_defects
-from tests.support.handmade_summaries import failover, summary_of
+from tests.support.synthetic_summaries import failover, summary_of
 
 
 def point(label: str, **seconds: float) -> Summary:

@@ -336,7 +336,7 @@ def test_plot_is_the_same_bytes_every_time() -> None:
 
 
 SLOW_HOLDER = """
-schema: 2
+warm_up: 0s
 duration: 30s
 protocol: {name: lock-server, ttl: 6s}
 faults:

@@ -188,7 +188,7 @@ def test_a_session_whose_id_is_a_list_can_expire() -> None:
 
 
 def test_the_old_session_of_a_restarted_client_runs_out_beside_its_new_one() -> None:
-    faults = [{"at": "5s", "crash": "leader", "restart_after": "1s"}]
+    faults = [{"at": "5s", "crash": "leader", "for": "1s"}]
     protocol = {"name": "zookeeper", "session_timeout": "8s"}
     result = leadersim.run({"duration": "20s", "protocol": protocol, "faults": faults}, trace="full")
     old = result.metrics.facts.leaderships[0].node
@@ -252,7 +252,7 @@ def test_cuts_clocks_and_a_crashed_store_are_known_for_the_whole_run() -> None:
     faults = [
         {"at": "2s", "clock": {"of": "n1", "rate": "-25%"}},
         {"at": "3s", "cut": {"from": "n1", "to": "n2"}, "for": "1s"},
-        {"at": "5s", "crash": "r1", "restart_after": "1s"},
+        {"at": "5s", "crash": "r1", "for": "1s"},
     ]
     scenario = {"duration": "8s", "protocol": "raft", "workload": "external-store", "faults": faults}
     drawn = build_drawing(leadersim.run(scenario).metrics)

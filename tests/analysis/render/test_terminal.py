@@ -23,7 +23,7 @@ from analysis.render import (
 )
 from analysis.render.terminal import OutputCapabilities, render
 from tests.support.answers import too_wide
-from tests.support.handmade_summaries import failover, ten_seconds
+from tests.support.synthetic_summaries import failover, ten_seconds
 
 TERMINAL = OutputCapabilities(watched=True)
 WIDTHS = range(80, 121, 5)

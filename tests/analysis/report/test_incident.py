@@ -18,8 +18,8 @@ from leadersim import Result
 from sim.trace.records import AnomalyTotal, Violated, WritePending
 from tests.property import generated_scenarios as generated
 from tests.support.cli_fakes import S
-from tests.support.handmade_summaries import failover, ten_seconds
 from tests.support.paths import ROOT
+from tests.support.synthetic_summaries import failover, ten_seconds
 
 PAYOUTS = ROOT / "tests" / "data" / "explain" / "payouts.yaml"
 NOTE = Finding("notice", {"notice": "a remark"})

@@ -139,7 +139,7 @@ def test_the_election_that_violated_an_invariant_is_shown() -> None:
     """Three are elected: at the start, after a crash, and beside a paused leader."""
     faults = [{"at": "5s", "crash": "leader"}, {"at": "40s", "pause": "leader", "for": "30s"}]
     scenario = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "third",
         "description": "Three leaders.",
         "duration": "80s",

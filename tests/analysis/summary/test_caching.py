@@ -13,8 +13,8 @@ from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from sim.trace.records import LostLeadership, Paused, Record, Resumed
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import elected, fault, pause_fault
-from tests.support.handmade_summaries import summary_of, ten_seconds
+from tests.support.synthetic_runs import elected, fault, pause_fault
+from tests.support.synthetic_summaries import summary_of, ten_seconds
 
 HOLDERS: dict[str, Callable[[Summary], object]] = {
     "summary": lambda summary: summary,

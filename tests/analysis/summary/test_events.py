@@ -54,21 +54,19 @@ def test_a_rolling_restart_gives_each_node_its_own_time_down(
 
 
 def test_an_early_restart_shortens_the_time_down() -> None:
-    told = tell({"at": "2s", "crash": "n1", "restart_after": "9s"}, {"at": "5s", "restart": "n1"})
+    told = tell({"at": "2s", "crash": "n1", "for": "9s"}, {"at": "5s", "restart": "n1"})
 
     assert told[0] == "n1 crashed, back after 3.0 s"
 
 
 def test_targets_that_return_at_different_times_are_told_apart() -> None:
-    told = tell({"at": "2s", "crash": ["n1", "n2"], "restart_after": "9s"}, {"at": "5s", "restart": "n1"})
+    told = tell({"at": "2s", "crash": ["n1", "n2"], "for": "9s"}, {"at": "5s", "restart": "n1"})
 
     assert {"n1 crashed, back after 3.0 s", "n2 crashed, back after 9.0 s"} <= set(told)
 
 
 def test_a_node_that_cannot_start_is_not_said_to_be_back() -> None:
-    told = tell(
-        {"at": "2s", "crash": "n1", "restart_after": "3s"}, {"at": "3s", "disk": {"of": "n1", "full": True}}
-    )
+    told = tell({"at": "2s", "crash": "n1", "for": "3s"}, {"at": "3s", "disk": {"of": "n1", "full": True}})
 
     assert told[0] == "n1 crashed"
 
@@ -116,7 +114,7 @@ def test_a_refused_start_is_an_event() -> None:
 
 
 def test_the_legend_of_the_lanes_has_the_same_time_down() -> None:
-    facts = simulate({"at": "2s", "crash": "n1", "restart_after": "9s"}, {"at": "5s", "restart": "n1"})
+    facts = simulate({"at": "2s", "crash": "n1", "for": "9s"}, {"at": "5s", "restart": "n1"})
 
     assert [("a  at 2s for 3s: crash n1", "")] in picture(facts, 80, unicode=True, with_faults=True)
 

@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import pytest
 
-from tests.support.handmade_summaries import summary_of
+from tests.support.synthetic_summaries import summary_of
 
 
 @pytest.mark.parametrize(

@@ -31,8 +31,8 @@ from sim.trace.records import (
 )
 from tests.support.answers import figures_of, finding_of, main_table, serious_codes
 from tests.support.cli_fakes import S
-from tests.support.handmade_runs import crash, crash_fault, elected, fault
-from tests.support.handmade_summaries import failover, summary_of, ten_seconds
+from tests.support.synthetic_runs import crash, crash_fault, elected, fault
+from tests.support.synthetic_summaries import failover, summary_of, ten_seconds
 
 PAUSE = [fault(2 * S, 0, "pause", "n1"), Paused(2 * S, "n1"), *elected(4 * S, "n2", 2), Resumed(5 * S, "n1")]
 SPLIT = [*PAUSE, LostLeadership(7 * S, "n1", 1, "lease lost")]

@@ -24,8 +24,8 @@ from sim.trace.records import (
     WriteReachedStore,
     WriteStalled,
 )
-from tests.support.handmade_runs import BOUND, crash, recorded, run
 from tests.support.paths import ROOT
+from tests.support.synthetic_runs import BOUND, crash, recorded, run
 
 COLUMNS = {
     "timeline": {

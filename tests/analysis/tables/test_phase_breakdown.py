@@ -19,7 +19,7 @@ from sim.trace.records import (
     SaveStarted,
     Started,
 )
-from tests.support.handmade_runs import crash, crash_fault, recorded, run
+from tests.support.synthetic_runs import crash, crash_fault, recorded, run
 
 S = 10**9
 

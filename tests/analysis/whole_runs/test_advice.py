@@ -51,7 +51,7 @@ ADVICE: dict[str, tuple[int, *tuple[str, ...]]] = {
         IDLE,
         "faults: [{at: 5s, isolate: leader}]",
     ),
-    "no quorum": (0, RAFT, "faults: [{at: 5s, crash: majority, restart_after: 200s}]"),
+    "no quorum": (0, RAFT, "faults: [{at: 5s, crash: majority, for: 200s}]"),
     "no quorum for good": (0, RAFT, "faults: [{at: 5s, crash: majority}]"),
     "long outage": (1, "faults: [{at: 15s, crash: servers}]", "expect: {longest_outage: < 100s}"),
     "growing harm": (

@@ -43,7 +43,7 @@ def test_a_fault_after_a_change_does_not_take_its_assumed_onset() -> None:
 def test_restarting_an_isolated_leader_does_not_end_its_replacement(protocol: Any) -> None:
     """The restarted node leads again at once, but reaches nobody, so the others continue their election."""
     isolation = {"at": "10s", "isolate": "leader", "for": "20s"}
-    restart = {"at": "10.2s", "crash": "leader", "restart_after": "50ms"}
+    restart = {"at": "10.2s", "crash": "leader", "for": "50ms"}
 
     alone = run_without_warm_up(protocol, "20s", isolation).metrics["election_time"]
     restarted = run_without_warm_up(protocol, "20s", isolation, restart)
@@ -53,7 +53,7 @@ def test_restarting_an_isolated_leader_does_not_end_its_replacement(protocol: An
 
 def test_a_leader_whose_peers_are_down_has_not_lost_contact() -> None:
     """The node of higher rank takes over as soon as it returns, within one heartbeat of the last contact."""
-    result = run({"name": "bully", "nodes": 2}, "20s", {"at": "2s", "crash": "leader", "restart_after": "9s"})
+    result = run({"name": "bully", "nodes": 2}, "20s", {"at": "2s", "crash": "leader", "for": "9s"})
 
     assert result.metrics.facts.leader_changes[-1].onset_ns == pytest.approx(11e9, abs=0.1e9)
 
@@ -98,7 +98,7 @@ def test_failover_of_a_holder_that_writes_on_begins_with_the_fault() -> None:
 
 def test_slow_and_dead_api_server_give_alike_election_times() -> None:
     """Either lasts a minute. Then the successor waits for at most a lease of 15 s, and a few retries."""
-    dead = {"faults": [{"at": "60s", "crash": "s1", "restart_after": "60s"}]}
+    dead = {"faults": [{"at": "60s", "crash": "s1", "for": "60s"}]}
 
     assert 60 < digits(run_case("slow-api-or-dead-api").metrics["election_time"]) < 85
     assert 60 < digits(run_case("slow-api-or-dead-api", dead).metrics["election_time"]) < 85

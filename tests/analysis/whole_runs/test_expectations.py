@@ -24,7 +24,7 @@ from tests.support.verdicts import list_expected, list_reasons
 
 CLIENTS = {"name": "database-primary", "rate": "20/s"}
 DATABASE = "workload: {name: database-primary, rate: 20/s}"
-LATE_OUTAGE = "faults: [{at: 9s, crash: all, restart_after: 3s}]"
+LATE_OUTAGE = "faults: [{at: 9s, crash: all, for: 3s}]"
 """One second of this outage lies within the duration, and over two after it."""
 
 
@@ -113,7 +113,7 @@ def test_primary_without_its_replicas_meets_no_limit_on_availability(workload: s
         "duration: 40s",
         "protocol: {name: redis-sentinel, min_replicas_to_write: 1}",
         workload,
-        "faults: [{at: 10s, crash: followers, restart_after: 20s}]",
+        "faults: [{at: 10s, crash: followers, for: 20s}]",
         "expect: {availability: '> 99%'}",
     )
 

@@ -61,7 +61,7 @@ def test_a_release_during_a_brief_pause_of_the_server_is_no_leader_change() -> N
 @pytest.mark.slow
 def test_stop_that_takes_the_successors_quorum_away_is_a_failure() -> None:
     """One member is still down after a crash when the leader hands over and exits."""
-    faults = [{"at": "8s", "crash": "a follower", "restart_after": "5s"}, {"at": "10s", "stop": "leader"}]
+    faults = [{"at": "8s", "crash": "a follower", "for": "5s"}, {"at": "10s", "stop": "leader"}]
     result = leadersim.run(load_completed({"duration": "20s", "protocol": "etcd-cluster", "faults": faults}))
     handover, failure = result.metrics.facts.leader_changes
 

@@ -26,7 +26,7 @@ RANDOM = {
     "protocol": {"name": "kubernetes", "nodes": 3},
     "workload": {"name": "external-store", "rate": "2/s", "fenced": True},
     "faults": [
-        {"rate": "1/min", "crash": "a contender", "restart_after": "10s"},
+        {"rate": "1/min", "crash": "a contender", "for": "10s"},
         {"rate": "30/h", "isolate": "a contender", "for": "20s"},
         {"rate": "30/h", "pause": "leader", "for": "5s"},
     ],
@@ -63,7 +63,7 @@ def test_random_faults_cost_raft_less_than_a_lease() -> None:
 def test_random_fault_that_never_hits_is_inconclusive(tmp_path: Path) -> None:
     """The fault strikes only while every contender is down."""
     faults = [
-        {"at": "10s", "crash": "contenders", "restart_after": "60s"},
+        {"at": "10s", "crash": "contenders", "for": "60s"},
         {"rate": "1/s", "from": "11s", "until": "20s", "pause": "leader", "for": "1s"},
     ]
     written = {"duration": "2min", "protocol": "kubernetes", "faults": faults}

@@ -40,7 +40,7 @@ def test_client_behind_a_lasting_partition_is_only_named() -> None:
 
 def test_quorum_that_has_returned_is_no_reason_for_the_end() -> None:
     crash, latency = (
-        "{at: 2s, crash: [leader, n1, n2], restart_after: 1s}",
+        "{at: 2s, crash: [leader, n1, n2], for: 1s}",
         "{at: 2s, degrade: {latency: 60s}, for: 1h}",
     )
     codes = list_codes(run_raft("protocol: {name: raft, nodes: 4}", f"faults: [{crash}, {latency}]"))
@@ -53,8 +53,8 @@ def test_quorum_that_has_returned_is_no_reason_for_the_end() -> None:
 def test_a_server_that_never_campaigns_may_have_the_only_complete_log() -> None:
     """n3 misses the entry of the second term. So n2 refuses it its vote, and cannot stand itself."""
     faults = [
-        {"at": "1s", "crash": "n3", "restart_after": "2s"},
-        {"at": "1.5s", "crash": "n1", "restart_after": "100ms"},
+        {"at": "1s", "crash": "n3", "for": "2s"},
+        {"at": "1.5s", "crash": "n1", "for": "100ms"},
         {"at": "2.9s", "crash": "n1"},
     ]
     protocol = {"name": "raft", "nodes": 3, "priorities": "2 0 1"}

@@ -1,5 +1,6 @@
 # The holder's clock is slow and the servers' are fast, so its session expires before it gives up.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 50s
 protocol: zookeeper
 network: {latency: {uniform: [1ms, 3ms]}}

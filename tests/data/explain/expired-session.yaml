@@ -1,5 +1,6 @@
 # A garbage collection outlasts the leader's ZooKeeper session.
-schema: 2
+schema: 3
+warm_up: 0s
 title: INC-4410 payouts sent twice
 start: "03:10:00"
 duration: 150s

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 title: INC-2291 duplicate invoices
 description: etcd disk stall, then a switch reboot and a GC pause overlap; two billing workers wrote invoices.
 start: 14:00:00
@@ -10,5 +11,5 @@ faults:
   - {at: "14:01:00", disk: {of: service leader, stall: true}, for: 40s, description: EBS volume stalls}
   - {at: "14:01:20", degrade: {loss: 20%}, for: 2min, description: top-of-rack switch drops packets}
   - {at: "14:02:05", pause: leader, for: 35s, description: full GC}
-  - {at: "14:02:20", crash: s2, restart_after: 90s, description: on-call restarts the wrong etcd}
+  - {at: "14:02:20", crash: s2, for: 90s, description: on-call restarts the wrong etcd}
   - {at: "14:03:00", isolate: s3, for: 45s, description: switch reboot}

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 4min
 protocol: {name: etcd-cluster, preset: etcd-3.4, nodes: 3, heartbeat_interval: 3s, election_timeout: 15s}
 workload: {name: database-primary, rate: 6/min, clients: 1}

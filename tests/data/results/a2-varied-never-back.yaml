@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: a2-varied-never-back
 duration: 30s
 protocol: {name: kubernetes}

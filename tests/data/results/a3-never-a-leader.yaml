@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: a3-never-a-leader
 duration: 30s
 protocol: {name: raft, nodes: 3}

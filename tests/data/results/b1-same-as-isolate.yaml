@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: b1-same-as-isolate
 duration: 90s
 protocol: {name: kubernetes}

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: b5-bully-serves
 duration: 60s
 protocol: {name: bully, nodes: 3}

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: c1-paused-is-two
 duration: 60s
 protocol: {name: raft, nodes: 3}

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: c2-two-only-in-one-run
 duration: 80s
 protocol: {name: kubernetes}

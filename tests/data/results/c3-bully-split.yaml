@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: c3-bully-split
 duration: 60s
 protocol: {name: bully, nodes: 3}

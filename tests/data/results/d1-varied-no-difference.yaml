@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: d1-varied-no-difference
 duration: 60s
 protocol: {name: kubernetes}

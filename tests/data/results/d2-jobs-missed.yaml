@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: d2-jobs-missed
 duration: 90s
 protocol: {name: kubernetes}

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 50s
 protocol: {name: etcd, ttl: 10s}
 network: {latency: {uniform: [1ms, 3ms]}}

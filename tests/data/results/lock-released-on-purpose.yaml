@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: lock-released-on-purpose
 duration: 60s
 protocol: {name: etcd}

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 5min
 protocol: {name: kubernetes, nodes: 2}
 network: {latency: {uniform: [1ms, 3ms]}}

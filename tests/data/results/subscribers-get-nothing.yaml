@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 40s
 protocol: {name: lock-server, ttl: 10s}
 network: {latency: {uniform: [1ms, 3ms]}}

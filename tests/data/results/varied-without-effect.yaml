@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: no-lease-reads
 description: The leader of three Raft servers is killed.
 duration: 15s
@@ -7,4 +8,4 @@ network: {latency: {uniform: [0.2ms, 0.8ms]}}          # one way
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}    # etcd_disk_wal_fsync_duration_seconds
 workload: {name: database-primary, rate: 5/s}
 faults:
-  - {at: 5s..10s, crash: leader, restart_after: 5s}
+  - {at: 5s..10s, crash: leader, for: 5s}

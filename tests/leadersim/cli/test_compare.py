@@ -96,7 +96,7 @@ def test_one_row_that_fails_decides_the_exit_code(command: str, tmp_path: Path) 
     ("fault", "code"),
     [
         ({"at": "1s", "partition": ["leader", "followers"]}, "fault-without-effect"),
-        ({"rate": "1/year", "crash": "leader", "restart_after": "1s"}, "fault-missed"),
+        ({"rate": "1/year", "crash": "leader", "for": "1s"}, "fault-missed"),
         ({"at": "1s", "pause": "leader", "for": "1h"}, "ended-too-early"),
     ],
 )

@@ -40,7 +40,7 @@ def identities(findings: list[dict[str, Any]]) -> set[str]:
 def test_no_command_drops_a_finding(protocol: str, tmp_path: Path) -> None:
     """The findings include a deviation, harm, and notices of both severities."""
     text, code = CASES[protocol]
-    (tmp_path / "it.yaml").write_text(f"schema: 2\nprotocol: {protocol}\n{text}")
+    (tmp_path / "it.yaml").write_text(f"warm_up: 0s\nprotocol: {protocol}\n{text}")
     (tmp_path / "pytest.ini").write_text("[pytest]\n")
 
     def printed(*arguments: str) -> Any:

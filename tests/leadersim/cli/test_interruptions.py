@@ -22,7 +22,7 @@ from sim.errors import UserError
 from tests.support.faulty_locks import NOT_FINISHED
 from tests.support.program import leadersim
 
-TOY = "schema: 2\nname: toy\nduration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
+TOY = "warm_up: 0s\nname: toy\nduration: 2s\nprotocol: raft\nfaults: [{at: 1s, crash: leader}]\n"
 
 
 @pytest.fixture(autouse=True)

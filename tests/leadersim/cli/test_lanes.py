@@ -22,7 +22,7 @@ from sim.trace.records import (
     Started,
 )
 from tests.support.cli_fakes import NODES, S, all_started, begun, leader_crash, result, violated
-from tests.support.handmade_runs import assessed, elected
+from tests.support.synthetic_runs import assessed, elected
 
 
 def drawn(records: list[Record], columns: int = 10) -> dict[str, str]:

@@ -99,7 +99,7 @@ def test_what_a_scenario_asks_for_must_take_place(more: dict[str, Any], reason: 
 @pytest.mark.parametrize("metric", ["gaps.claimed.longest", "gaps.no_majority"])
 def test_an_interval_that_has_not_ended_is_only_a_lower_bound(metric: str) -> None:
     expect = {"not_recovered": ">= 0", metric: "< 1h"}
-    faults = [{"at": "1s", "crash": "all"}, {"at": "1s", "crash": "all", "restart_after": "500ms"}]
+    faults = [{"at": "1s", "crash": "all"}, {"at": "1s", "crash": "all", "for": "500ms"}]
     scenario = RAFT | {"warm_up": "auto", "expect": expect}
     results = [leadersim.run(scenario | {"faults": [fault]}) for fault in faults]
 

@@ -15,7 +15,7 @@ pytestmark = pytest.mark.slow
 
 def test_an_openshift_leader_survives_one_minute_without_the_api_server_but_mostly_not_two() -> None:
     """A holder that retries for 107 s survives 60 s without the API server, but mostly not 120 s."""
-    name, longer = "02-openshift-outage", "faults.0.restart_after=120s"
+    name, longer = "02-openshift-outage", "faults.0.for=120s"
     survived, lost = results(name, 10), results(name, 25, longer)
 
     # The fault may have ended by the time that the holder gives up, and is still the cause.

@@ -34,7 +34,7 @@ from sim.shell import quoted
 from tests.support.paths import ROOT
 
 TOY = {
-    "schema": 2,
+    "warm_up": "0s",
     "name": "toy",
     "description": "x",
     "duration": "1s",
@@ -109,7 +109,7 @@ def test_texts_of_scenarios_are_printable(description: str) -> None:
 @pytest.mark.slow
 def test_the_command_guards_its_output(tmp_path: Path) -> None:
     """The whole program, in a folder with a file whose name is a command."""
-    (tmp_path / "x\n::error::no\x1b[2J.yaml").write_text("schema: 2\n", encoding="utf-8")
+    (tmp_path / "x\n::error::no\x1b[2J.yaml").write_text("warm_up: 0s\n", encoding="utf-8")
     (tmp_path / "good.yaml").write_text(json.dumps(TOY | {"description": "::error::no"}), encoding="utf-8")
     environment = os.environ | {"PYTHONPATH": str(ROOT)}
 

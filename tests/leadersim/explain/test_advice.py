@@ -21,7 +21,7 @@ CRASH = {"at": "2s", "crash": "leader"}
 @pytest.mark.usefixtures("few_reruns")
 def test_stale_write_of_the_readme_is_no_bug_in_raft() -> None:
     """The pause causes it, and a fencing token prevents it."""
-    faults = "[{at: 6s..7s, crash: leader, restart_after: 3s}, {at: 13s..14s, pause: leader, for: 4s}]"
+    faults = "[{at: 6s..7s, crash: leader, for: 3s}, {at: 13s..14s, pause: leader, for: 4s}]"
     shortened = ("--set", "duration=24s", "--set", f"faults={faults}", "--set", "workload.work=150ms")
     explained = command("explain", case("readme-cluster"), *shortened, "--json").json
 
@@ -54,7 +54,7 @@ def test_explain_is_not_misled_by_the_phase_of_a_fixed_time() -> None:
 
 @pytest.mark.slow
 def test_explain_advises_more_members_against_a_lost_quorum() -> None:
-    faults = [{"at": "1s", "crash": node, "restart_after": "2s"} for node in ("n1", "n2")]
+    faults = [{"at": "1s", "crash": node, "for": "2s"} for node in ("n1", "n2")]
 
     assert (
         leadersim.explain(RAFT_CRASH | {"duration": "4s", "faults": faults}).mitigations[0]

@@ -26,7 +26,7 @@ from protocols.raft.server import Raft
 from tests.mutants.leases import RenewTimeCompared
 
 INCIDENT = """
-schema: 2
+warm_up: 0s
 name: frozen
 description: A pause of 40 s, then a cut of 12 s.
 duration: 160s
@@ -77,7 +77,7 @@ def test_leaving_a_fault_out_ends_no_other_one(incident: str, capsys: pytest.Cap
 
 
 SPLIT_VOTE = """
-schema: 2
+warm_up: 0s
 name: split-vote
 description: One fail-over in ten takes more than one election. The cut is over long before.
 duration: 5s
@@ -175,7 +175,7 @@ def test_a_bug_is_reported_with_its_fault_class(
     classes: list[str],
 ) -> None:
     monkeypatch.setitem(registry._registered, "slip", spec)
-    head = "schema: 2\nname: slip\ndescription: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
+    head = "warm_up: 0s\nname: slip\ndescription: A slip.\nduration: 5s\nprotocol: {name: slip, nodes: 3}\n"
     idle = "network: {duplicate: 10%}\n"
     output = explained(head + idle + blocks, capsys)
 

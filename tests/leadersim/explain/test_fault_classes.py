@@ -15,7 +15,7 @@ from sim.run import simulate
 from sim.trace.records import ClockChanged, Crashed, FsyncCompleted, Message, Paused, SaveStarted
 
 ROUGH: dict[str, Any] = {
-    "schema": 2,
+    "warm_up": "0s",
     "name": "rough",
     "description": "Every fault class, as a block and as a fault.",
     "duration": "4s",

@@ -55,7 +55,7 @@ OWN = replace(
 def paused_scenario(overrides: tuple[str, ...] = (), workload: bool = True, **protocol: Any) -> Scenario:
     """Return a scenario with a pause of 12 s, and a store that does not fence."""
     written: dict[str, Any] = {
-        "schema": 2, "name": "x", "description": "x", "duration": "1h", "protocol": protocol,
+        "warm_up": "0s", "name": "x", "description": "x", "duration": "1h", "protocol": protocol,
         "faults": [{"at": "1min", "pause": "leader", "for": "12s"}],
     }  # fmt: skip
     if workload:

@@ -89,7 +89,7 @@ def case(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Case:
         )
         monkeypatch.setitem(registry._registered, "toy", spec)
         head = {
-            "schema": 2,
+            "warm_up": "0s",
             "description": "A toy.",
             "seed": 1,
             "duration": "1s",

@@ -488,7 +488,7 @@ def test_a_minority_that_crashes_gets_smaller_with_the_cluster() -> None:
 def test_faults_keep_their_random_draws_when_another_is_removed() -> None:
     """A rare failure must not vanish when a fault that has no part in it is removed."""
     crash = {"rate": "5/s", "crash": "a server", "for": {"uniform": ["1ms", "900ms"]}}
-    case = {**LARGE, "schema": 2, "name": "a", "description": "b", "duration": "5s"}
+    case = {**LARGE, "warm_up": "0s", "name": "a", "description": "b", "duration": "5s"}
     case["faults"] = [{"at": "1s", "heal": "all"}, {"at": "2s", "heal": "all"}, crash]
 
     def crashes(case: dict[str, Any]) -> list[Any]:
@@ -504,7 +504,7 @@ def test_faults_keep_their_random_draws_when_another_is_removed() -> None:
 def test_a_healed_cluster_without_a_leader_gets_more_steps() -> None:
     """The contenders use up the normal step budget by polling for a lease that never ends."""
     case = {
-        "schema": 2, "name": "busy", "description": "The leader dies, and no lease ever ends.", "seed": 1,
+        "warm_up": "0s", "name": "busy", "description": "The leader dies, and no lease ever ends.", "seed": 1,
         "duration": "601s", "protocol": {"name": corpus()["K09"].protocol},
         "liveness": {"heal_at": "10s", "within": "590s", "crash": "leader"},
     }  # fmt: skip
@@ -528,7 +528,8 @@ def test_put_and_without_return_changed_copies() -> None:
 def test_a_cluster_that_never_recovers_is_found_in_a_busy_case() -> None:
     """A missed deadline is confirmed with a longer one, in a run whose step budget grows with it."""
     case = {
-        "schema": 2, "name": "stuck", "description": "The leader dies, and no lease ever ends.", "seed": 1,
+        "warm_up": "0s", "name": "stuck", "seed": 1,
+        "description": "The leader dies, and no lease ever ends.",
         "duration": "2500s", "protocol": {"name": corpus()["K09"].protocol},
         "faults": [{"at": "20s..21s", "crash": "leader"}],
         "workload": {"name": "external-store", "rate": "60/min", "fenced": True},
@@ -549,7 +550,7 @@ def test_a_cluster_that_never_recovers_is_found_in_a_busy_case() -> None:
 def test_a_cluster_that_waits_for_its_longest_timer_is_no_counterexample() -> None:
     """ZooKeeper: a leader whose only follower dies while it connects waits for initLimit, here 20 s."""
     case = {
-        "schema": 2, "name": "init-limit", "description": "A follower dies just before its leader leads.",
+        "warm_up": "0s", "name": "init-limit", "description": "A follower dies just before its leader leads.",
         "seed": 1000123, "duration": "2010000us", "protocol": {"name": "zookeeper-ensemble", "nodes": 2},
         "network": {"latency": "2ms"}, "disk": {"fsync": "7ms"},
         "faults": [{"when": {"event": "saving", "nth": 2, "record": "current_epoch"}, "times": 1,

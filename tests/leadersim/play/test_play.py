@@ -27,7 +27,7 @@ from sim.scenario import find
 from sim.trace.records import TimerSet
 
 FILE = """
-schema: 2
+warm_up: 0s
 name: short
 description: A short run.
 duration: 6s

@@ -28,7 +28,7 @@ def test_an_argument_that_is_not_a_scenario_is_refused() -> None:
     with pytest.raises(ScenarioError, match="leader-crash"):
         run("leader-crush")
     with pytest.raises(ScenarioError, match="duration"):
-        run({"schema": 2, "name": "x", "description": "Nothing.", "protocol": {"name": "raft"}})
+        run({"warm_up": "0s", "name": "x", "description": "Nothing.", "protocol": {"name": "raft"}})
 
 
 def test_seed_is_the_scenarios_own_unless_given() -> None:

@@ -13,7 +13,7 @@ from leadersim._sweep.grid import configurations, split_vary
 from sim.errors import ScenarioError, UserError
 
 TOY = {
-    "schema": 2,
+    "warm_up": "0s",
     "name": "toy",
     "description": "Nothing happens.",
     "duration": "1s",

@@ -156,7 +156,7 @@ def test_settings_that_make_no_sense_are_refused() -> None:
 
 def test_a_member_leads_only_when_its_disk_has_the_round() -> None:
     """A member that crashed at once could otherwise lead again in a lower term, and be fenced off."""
-    crash = {"when": {"event": "leader_elected"}, "times": 5, "crash": "that node", "restart_after": "1s"}
+    crash = {"when": {"event": "leader_elected"}, "times": 5, "crash": "that node", "for": "1s"}
     cluster = at(world([crash], protocol={"name": "bully", "nodes": 3}, disk={"fsync": "50ms"}), 9900)
     terms = [led.term for led in of(cluster, BecameLeader) if led.node == "n3"]
 

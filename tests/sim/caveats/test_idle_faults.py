@@ -23,7 +23,7 @@ def run_faults_in_turn(protocol: object, *faults: dict[str, Any]) -> leadersim.R
 
 @pytest.mark.parametrize("protocol", [LEASE, "redis-sentinel"])
 def test_servers_without_an_election_have_a_service_leader(protocol: object) -> None:
-    result = run_faults_in_turn(protocol, {"crash": "service leader", "restart_after": "1s"})
+    result = run_faults_in_turn(protocol, {"crash": "service leader", "for": "1s"})
 
     assert [record.node for record in result.records if type(record) is Crashed] == ["s1"]
 

@@ -54,12 +54,12 @@ ZOOKEEPER = "{name: zookeeper, session_timeout: 4s, recipe: %s}"
         (ETCD, fault("crash: leader") + ", network: {loss: 1%}", []),
         # A single lost heartbeat outlasts this timeout.
         ("{name: raft, election_timeout: [60ms, 90ms]}", "network: {loss: 4%}", ["packet-loss"]),
-        ("consul-lock", fault("crash: servers, restart_after: 6s", "60s"), ["monitor-retries"]),
+        ("consul-lock", fault("crash: servers, for: 6s", "60s"), ["monitor-retries"]),
         ("consul-lock", "faults: [{at: 3s, crash: leader}, {at: 5s, crash: s3}], duration: 60s", []),
         (ETCD, fault("stop: leader"), ["instant-stop"]),
         (ETCD, fault("stop: followers"), []),
-        (ETCD, fault("crash: all, restart_after: 1s"), ["late-first-election"]),
-        (ETCD, fault("crash: leader, restart_after: 2500ms"), []),
+        (ETCD, fault("crash: all, for: 1s"), ["late-first-election"]),
+        (ETCD, fault("crash: leader, for: 2500ms"), []),
         (ETCD, fault(STALL) + ", " + CLIENTS, ["slow-disk"]),
         (ETCD, fault(STALL), []),
         (ETCD, fault("disk: {of: leader, torn: true}, for: 1s"), []),
@@ -73,16 +73,16 @@ ZOOKEEPER = "{name: zookeeper, session_timeout: 4s, recipe: %s}"
         ("kubernetes", fault("stop: leader"), []),
         (
             "{name: etcd, ttl: 5s}",
-            fault("power_off: servers, restart_after: 8s", "60s"),
+            fault("power_off: servers, for: 8s", "60s"),
             ["half-open-connection"],
         ),
-        (ZOOKEEPER % "sequential", fault("crash: servers, restart_after: 5s", "15s"), []),
-        (ZOOKEEPER % "curator", fault("crash: servers, restart_after: 5s", "15s"), []),
-        (ZOOKEEPER % "kazoo", fault("wipe: servers, restart_after: 1s", "15s"), ["zxid-ahead"]),
-        (ZOOKEEPER % "sequential", fault("wipe: servers, restart_after: 1s", "15s"), ["zxid-ahead"]),
-        (ZOOKEEPER % "curator", fault("wipe: servers, restart_after: 1s", "15s"), []),  # refused until 7 s
-        (ZOOKEEPER % "kazoo", fault("wipe: s1, restart_after: 1s", "15s"), []),  # the others have the data
-        (ZOOKEEPER % "kazoo", fault("crash: servers, restart_after: 5s", "15s"), []),
+        (ZOOKEEPER % "sequential", fault("crash: servers, for: 5s", "15s"), []),
+        (ZOOKEEPER % "curator", fault("crash: servers, for: 5s", "15s"), []),
+        (ZOOKEEPER % "kazoo", fault("wipe: servers, for: 1s", "15s"), ["zxid-ahead"]),
+        (ZOOKEEPER % "sequential", fault("wipe: servers, for: 1s", "15s"), ["zxid-ahead"]),
+        (ZOOKEEPER % "curator", fault("wipe: servers, for: 1s", "15s"), []),  # refused until 7 s
+        (ZOOKEEPER % "kazoo", fault("wipe: s1, for: 1s", "15s"), []),  # the others have the data
+        (ZOOKEEPER % "kazoo", fault("crash: servers, for: 5s", "15s"), []),
         ("{name: pysyncobj, election_timeout: [400ms, 500ms]}", "", ["polled-timers"]),
         ("{name: pysyncobj}", "", []),
     ],
@@ -98,7 +98,7 @@ VAULT_CRASH = "duration: 40s, faults: [{at: 15s, crash: leader}], expect: {failo
 BUSY_ETCD = "{name: etcd, write_interval: 500ms}"
 SERVER_STALL = "disk: {of: service leader, stall: true}, for: 500ms"
 SLOW_FSYNCS = "disk: {of: service leader, fsync: 900ms}, for: 2s"
-STANDBY_RESTART = "{at: %s, crash: a follower, restart_after: 100ms}"
+STANDBY_RESTART = "{at: %s, crash: a follower, for: 100ms}"
 HIDDEN = "harm-not-simulated"
 
 
@@ -211,7 +211,7 @@ def test_a_watchdog_spares_the_server_on_its_machine(machines: str, is_met: bool
         (ETCD, fault(STALL) + ", " + CLIENTS, ""),
         ("kubernetes", fault("disk: {of: all, stall: true}, for: 3s"), ""),
         ("kubernetes", fault("crash: leader") + ", nodes: {restart: kubelet}", "stayed down"),
-        ("kubernetes", fault("crash: leader, restart_after: 1s") + ", nodes: {restart: kubelet}", ""),
+        ("kubernetes", fault("crash: leader, for: 1s") + ", nodes: {restart: kubelet}", ""),
         ("kubernetes", fault("stop: leader"), "release_on_cancel"),
         ("kubernetes", fault("stop: followers"), ""),
         ("lock-server", fault("isolate: leader, for: 60s", "2min") + ", " + STORE, "shorter isolation"),

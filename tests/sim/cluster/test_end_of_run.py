@@ -23,7 +23,7 @@ WATCH_S = 4
 def ended(*faults: dict[str, Any], **more: Any) -> tuple[str, float, leadersim.Result]:
     """Return why and when a run of five seconds ended, and its result."""
     described = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "ending",
         "description": "The leader is lost shortly before the end.",
         "duration": "5s",

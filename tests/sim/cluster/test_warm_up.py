@@ -130,7 +130,6 @@ CRASH = {"duration": "5s", "protocol": SLOW_RAFT, "faults": [{"at": "1s", "crash
     [
         ({}, "auto"),
         ({"schema": 3, "nodes": {"service_time": "1ms"}, "expect": "safety"}, "auto"),
-        ({"schema": 2}, 0),
         ({"warm_up": "0s"}, 0),
         ({"faults": []}, 0),
         ({"start": "14:00"}, "auto"),
@@ -170,7 +169,7 @@ def test_a_scenario_that_may_be_about_the_first_election_must_state_its_warm_up(
 
     assert [problem.path for problem in error.value.problems] == [path]
     assert leadersim.load(CRASH | keys | {"warm_up": "auto"}).warm_up == "auto"
-    assert leadersim.load(CRASH | keys | {"schema": 2}).warm_up == 0
+    assert leadersim.load(CRASH | keys | {"warm_up": "0s"}).warm_up == 0
     assert leadersim.load(CRASH | keys | {"faults": []}).warm_up == 0
 
 

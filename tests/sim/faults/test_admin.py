@@ -11,7 +11,7 @@ from sim.errors import ScenarioError
 from sim.trace.records import BecameLeader, Crashed, FaultStarted
 from tests.support.faults import at, of, times_ms, world
 
-HEAD = "schema: 2\nname: x\ndescription: x\nduration: 5s\n"
+HEAD = "warm_up: 0s\nname: x\ndescription: x\nduration: 5s\n"
 
 TRANSFER: dict[str, Any] = {"name": "raft", "nodes": 3, "leadership_transfer": True}
 
@@ -71,7 +71,7 @@ def test_a_command_to_a_server_that_supports_it() -> None:
 
 def test_stop_of_a_leader_is_a_transfer_and_then_the_end() -> None:
     """The successor leads before the process is gone, or as it goes."""
-    cluster = at(world([{"at": "1s", "stop": "leader", "restart_after": "2s"}], protocol=TRANSFER), 1100)
+    cluster = at(world([{"at": "1s", "stop": "leader", "for": "2s"}], protocol=TRANSFER), 1100)
     (gone,) = of(cluster, Crashed)
 
     assert gone.cause == "stop"
@@ -98,7 +98,7 @@ def test_a_process_that_does_not_stop_in_time_is_killed() -> None:
     """A paused process does not receive the command; it is killed and started again."""
     faults = [
         {"at": "1s", "pause": "n2", "for": "5s"},
-        {"every": "1500ms", "until": "2s", "stop": "n2", "restart_after": "1s"},
+        {"every": "1500ms", "until": "2s", "stop": "n2", "for": "1s"},
     ]
     cluster = at(world(faults, protocol=TRANSFER), 2600)
 
@@ -108,7 +108,7 @@ def test_a_process_that_does_not_stop_in_time_is_killed() -> None:
 
 def problem(fault: dict[str, Any]) -> str:
     scenario = {
-        "schema": 2, "name": "x", "description": "x", "duration": "5s", "protocol": {"name": "raft"},
+        "warm_up": "0s", "name": "x", "description": "x", "duration": "5s", "protocol": {"name": "raft"},
         "faults": [fault],
     }  # fmt: skip
     with pytest.raises(ScenarioError) as caught:

@@ -102,7 +102,7 @@ def test_a_deletion_survives_a_restart_of_the_servers_and_counts_once(protocol: 
         "25s",
         {"at": "9s", "pause": "n1", "for": "12s"},
         DELETE,
-        {"at": "11s", "crash": "servers", "restart_after": "1s"},
+        {"at": "11s", "crash": "servers", "for": "1s"},
         {"at": "20s", "delete_lock": "n1"},
     )
 

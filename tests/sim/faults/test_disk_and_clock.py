@@ -82,7 +82,7 @@ def test_a_full_disk_kills_a_process_that_saves_and_prevents_its_start() -> None
     cluster = world(
         [
             {"at": "1s", "disk": {"of": "all", "full": True}, "for": "3s"},
-            {"at": "2s", "crash": "leader", "restart_after": "1s"},
+            {"at": "2s", "crash": "leader", "for": "1s"},
             {"at": "5s", "restart": "all"},
         ]
     )
@@ -97,7 +97,7 @@ def test_corrupt_disk_refuses_the_start_until_it_is_repaired() -> None:
     cluster = world(
         [
             {"at": "1s", "disk": {"of": "n1", "corrupt": True}, "for": "3s"},
-            {"at": "2s", "crash": "n1", "restart_after": "1s"},
+            {"at": "2s", "crash": "n1", "for": "1s"},
             {"at": "5s", "restart": "n1"},
         ]
     )

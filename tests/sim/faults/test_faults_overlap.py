@@ -38,8 +38,7 @@ def overlapping(draw: st.DrawFn) -> list[dict[str, Any]]:
     for action in draw(st.lists(ACTIONS, min_size=1, max_size=8)):
         first = draw(st.integers(1000, 4000))
         length = draw(st.integers(1, 2000))
-        end = "restart_after" if "crash" in action else "for"
-        found.append({"every": "1h", "first": f"{first}ms", end: f"{length}ms", **action})
+        found.append({"every": "1h", "first": f"{first}ms", "for": f"{length}ms", **action})
     return found
 
 

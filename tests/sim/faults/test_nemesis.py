@@ -138,7 +138,7 @@ def test_trigger_fires_at_the_instant_or_a_delay_later() -> None:
 def test_jitter_delays_each_trigger_by_itself() -> None:
     """Uniform in [0, jitter), on top of the delay."""
     cluster = triggered(
-        {"event": "campaigned"}, delay="100ms", jitter="50ms", crash="that node", restart_after="1s"
+        {"event": "campaigned"}, delay="100ms", jitter="50ms", crash="that node", **{"for": "1s"}
     )
     campaigned = [record.at_ns for record in of(cluster, Campaigned)]
     delays = [r.at_ns - time for r, time in zip(of(cluster, FaultStarted), campaigned, strict=False)]
@@ -165,7 +165,7 @@ def test_trigger_waits_for_what_must_last() -> None:
         "when": {"event": "leader_elected"},
         "delay": "100ms",
         "crash": "leader",
-        "restart_after": "100ms",
+        "for": "100ms",
     }
     lasting = {"when": {"event": "leader_elected", "lasting": "300ms"}, "times": 9, **STEP}
     cluster = at(world([kill, lasting]), 5_000)
@@ -177,7 +177,7 @@ def test_trigger_waits_for_what_must_last() -> None:
 
 def test_trigger_counts_every_nth_event() -> None:
     """There are ten restarts here, at 1 s and so on; every third of them is the 3rd, 6th and 9th."""
-    restarts = {"every": "1s", "first": "500ms", "crash": "n2", "restart_after": "500ms"}
+    restarts = {"every": "1s", "first": "500ms", "crash": "n2", "for": "500ms"}
     counting = {"when": {"event": "restarted", "nth": 3}, "times": 1000, **STEP}
     cluster = at(world([restarts, counting]), 10_000)
 
@@ -185,7 +185,7 @@ def test_trigger_counts_every_nth_event() -> None:
 
 
 def test_trigger_stops_after_its_number_of_times() -> None:
-    restarts = {"every": "1s", "first": "500ms", "crash": "n2", "restart_after": "500ms"}
+    restarts = {"every": "1s", "first": "500ms", "crash": "n2", "for": "500ms"}
     counting = {"when": {"event": "crashed", "node": "n2"}, "times": 2, **STEP}
     cluster = at(world([restarts, counting]), 10_000)
 
@@ -195,8 +195,8 @@ def test_trigger_stops_after_its_number_of_times() -> None:
 def test_trigger_filters_by_node() -> None:
     """The node of the event, by name or by any other selector."""
     crashes = [
-        {"every": "4s", "first": "1s", "crash": "n1", "restart_after": "100ms"},
-        {"every": "4s", "first": "2s", "crash": "n2", "restart_after": "100ms"},
+        {"every": "4s", "first": "1s", "crash": "n1", "for": "100ms"},
+        {"every": "4s", "first": "2s", "crash": "n2", "for": "100ms"},
     ]
     watch = {"when": {"event": "restarted", "node": ["n2", "n3"]}, "times": 9, **STEP}
     cluster = at(world([*crashes, watch]), 10_000)
@@ -206,7 +206,7 @@ def test_trigger_filters_by_node() -> None:
 
 def test_trigger_filters_by_term() -> None:
     """The leaders from term 3 on are killed. Earlier ones live."""
-    kill = {"when": {"event": "leader_elected", "term": ">= 3"}, "crash": "that node", "restart_after": "1s"}
+    kill = {"when": {"event": "leader_elected", "term": ">= 3"}, "crash": "that node", "for": "1s"}
     cause = {"every": "2s", "until": "7s", "pause": "leader", "for": "1s"}
     cluster = at(world([cause, {**kill, "times": 9}]), 10_000)
     elected = [(record.at_ns, record.node) for record in of(cluster, BecameLeader) if record.term >= 3]
@@ -262,7 +262,7 @@ def test_what_is_saved_after_a_crash_is_not_taken_for_what_it_lost() -> None:
 def test_record_that_a_crash_loses_is_never_saved() -> None:
     """The crash comes between the write and its fsync; what the next incarnation saves counts anew."""
     faults: list[dict[str, Any]] = [
-        {"when": {"event": "saving", "record": "hard_state"}, "crash": "that node", "restart_after": "1s"},
+        {"when": {"event": "saving", "record": "hard_state"}, "crash": "that node", "for": "1s"},
         {"when": {"event": "saved", "record": "hard_state"}, "times": 1000, **STEP},
     ]
     cluster = at(world(faults, disk={"fsync": "5ms"}), 10_000)

@@ -23,7 +23,7 @@ from tests.support.faults import at, of, times_ms, world
 
 
 def test_crash_kills_and_restart_after_starts_a_new_incarnation() -> None:
-    cluster = world([{"at": "1s", "crash": "n1", "restart_after": "500ms"}])
+    cluster = world([{"at": "1s", "crash": "n1", "for": "500ms"}])
     node = cluster.nodes["n1"]
 
     assert at(cluster, 999).nodes["n1"].up
@@ -133,8 +133,8 @@ def test_overlapping_crashes_end_with_the_last_one() -> None:
     """A node stays down for as long as any of them wants it down."""
     cluster = world(
         [
-            every("1s", {"crash": "n1", "restart_after": "3s"}),
-            every("2s", {"crash": "n1", "restart_after": "500ms"}),
+            every("1s", {"crash": "n1", "for": "3s"}),
+            every("2s", {"crash": "n1", "for": "500ms"}),
         ]
     )
 
@@ -144,7 +144,7 @@ def test_overlapping_crashes_end_with_the_last_one() -> None:
 
 
 def test_crash_for_good_outlasts_a_crash_with_restart() -> None:
-    cluster = world([every("1s", {"crash": "n1"}), every("2s", {"crash": "n1", "restart_after": "500ms"})])
+    cluster = world([every("1s", {"crash": "n1"}), every("2s", {"crash": "n1", "for": "500ms"})])
 
     assert not at(cluster, 9999).nodes["n1"].up
 
@@ -153,9 +153,9 @@ def test_explicit_restart_ends_what_crashes_had_planned() -> None:
     """The restart of the first crash, at 6 s, does not revive what the second one killed."""
     cluster = world(
         [
-            every("1s", {"crash": "n1", "restart_after": "5s"}),
+            every("1s", {"crash": "n1", "for": "5s"}),
             every("2s", {"restart": "n1"}),
-            every("3s", {"crash": "n1", "restart_after": "4s"}),
+            every("3s", {"crash": "n1", "for": "4s"}),
         ]
     )
 
@@ -170,7 +170,7 @@ def test_explicit_restart_forgets_a_crash_for_good() -> None:
         [
             every("1s", {"crash": "n1"}),
             every("2s", {"restart": "n1"}),
-            every("3s", {"crash": "n1", "restart_after": "1s"}),
+            every("3s", {"crash": "n1", "for": "1s"}),
         ]
     )
 
@@ -189,7 +189,7 @@ def test_pause_dies_with_its_process() -> None:
     cluster = world(
         [
             every("1s", {"pause": "n1", "for": "8s"}),
-            every("2s", {"crash": "n1", "restart_after": "500ms"}),
+            every("2s", {"crash": "n1", "for": "500ms"}),
             every("3s", {"pause": "n1", "for": "1s"}),
         ]
     )

@@ -17,12 +17,12 @@ from tests.support.faults import at, of, scenario, times_ms, world
 from tests.support.verdicts import list_failed_properties
 
 WRITES = {"name": "database-primary", "rate": "5/s", "reads": "0%"}
-ALL_WIPED = [{"at": "3s", "wipe": "servers", "restart_after": "1s"}]
+ALL_WIPED = [{"at": "3s", "wipe": "servers", "for": "1s"}]
 # n1 and n2 commit without n3. Then n2 forgets that, and elects n3 while n1 is down.
 FORGOTTEN_COMMITS = [
     {"at": "0s", "isolate": "n3", "for": "3s"},
     {"at": "3s", "crash": "n1"},
-    {"at": "3s", "wipe": "n2", "restart_after": "100ms"},
+    {"at": "3s", "wipe": "n2", "for": "100ms"},
 ]
 
 
@@ -35,7 +35,7 @@ def codes(result: leadersim.Result) -> set[str]:
 
 
 def test_the_process_ends_and_the_disk_is_empty() -> None:
-    cluster = world([{"at": "1s", "wipe": "n1", "restart_after": "500ms"}])
+    cluster = world([{"at": "1s", "wipe": "n1", "for": "500ms"}])
 
     assert at(cluster, 999).durable_vote("n1") != (0, None)
     assert at(cluster, 1001).durable_vote("n1") == (0, None)
@@ -45,7 +45,7 @@ def test_the_process_ends_and_the_disk_is_empty() -> None:
 
 
 def test_a_node_that_is_down_restarts_when_the_earlier_fault_says() -> None:
-    faults = [{"at": "1s", "stop": "n1", "restart_after": "2s"}, {"at": "2s", "wipe": "n1"}]
+    faults = [{"at": "1s", "stop": "n1", "for": "2s"}, {"at": "2s", "wipe": "n1"}]
 
     assert times_ms(at(world(faults), 3001), Started)[3:] == [3000]
 
@@ -68,7 +68,7 @@ def test_the_store_of_a_workload_is_refused() -> None:
     "name", ["raft", "hashicorp-raft", "nomad-cluster", "vault-cluster", "zookeeper-ensemble"]
 )
 def test_a_follower_gets_the_log_again_from_the_same_leader(name: str) -> None:
-    faults = [{"at": "20s", "wipe": "a follower", "restart_after": "100ms"}]
+    faults = [{"at": "20s", "wipe": "a follower", "for": "100ms"}]
     cluster = world(
         faults, protocol={"name": name, "nodes": 3}, duration="40s", workload=WRITES | {"rate": "1/s"}
     )
@@ -95,14 +95,14 @@ def test_a_follower_gets_the_log_again_from_the_same_leader(name: str) -> None:
     ],
 )
 def test_empty_servers_of_hashicorp(name: str, wiped: str, has_leader: bool) -> None:
-    cluster = world([{"at": "20s", "wipe": wiped, "restart_after": "1s"}], protocol=name, duration="70s")
+    cluster = world([{"at": "20s", "wipe": wiped, "for": "1s"}], protocol=name, duration="70s")
 
     assert (at(cluster, 69_000).leader() is not None) == has_leader
 
 
 def test_an_empty_server_of_consul_has_no_vote_until_it_is_stable() -> None:
     """It has a new ID. In Consul 1.7.3 it lost its vote after 0.6 s, and had it again after 14 s."""
-    faults = [{"at": "20s", "wipe": "a follower", "restart_after": "1s"}]
+    faults = [{"at": "20s", "wipe": "a follower", "for": "1s"}]
 
     *_, demoted, promoted = of(
         at(world(faults, protocol="consul-cluster", duration="1min"), 50_000), MembersChanged
@@ -127,7 +127,7 @@ def test_a_new_leader_lets_an_empty_member_of_etcd_rejoin() -> None:
 @pytest.mark.parametrize("name", [name for name in registry.BUILT_IN if not registry.is_hosted(name)])
 @pytest.mark.parametrize("target", ["a server", "servers"])
 def test_no_protocol_is_blamed_or_raises(name: str, target: str) -> None:
-    faults = [{"at": "20s", "wipe": target, "restart_after": "2s"}]
+    faults = [{"at": "20s", "wipe": target, "for": "2s"}]
     # With this recipe, each put triggers the next one, so only the latency limits the cost of a run.
     keys = {"network": {"latency": "40ms"}} if name == "etcd-naive-key-per-node" else {}
 
@@ -147,7 +147,7 @@ def test_no_protocol_is_blamed_or_raises(name: str, target: str) -> None:
 
 
 def test_one_wiped_follower_does_no_harm() -> None:
-    result = run_small_world([{"at": "3s", "wipe": "a follower", "restart_after": "1s"}], workload=WRITES)
+    result = run_small_world([{"at": "3s", "wipe": "a follower", "for": "1s"}], workload=WRITES)
 
     assert (result.status, result.metrics["lost_writes"]) == ("pass", 0)
     assert "state-lost" not in codes(result)
@@ -178,7 +178,7 @@ def test_all_writes_that_were_acknowledged_before_all_disks_were_wiped_are_lost(
 
 
 def test_a_leader_whose_term_has_started_again_serves() -> None:
-    faults = [{"at": "1s", "crash": "leader", "restart_after": "1s"}, *ALL_WIPED]
+    faults = [{"at": "1s", "crash": "leader", "for": "1s"}, *ALL_WIPED]
 
     result = run_small_world(faults, workload=WRITES)
 
@@ -190,9 +190,9 @@ def test_a_leader_whose_term_has_started_again_serves() -> None:
 def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
     """Only a store that has seen the old tokens minds: it rejects the rightful leader."""
     faults = [
-        {"at": "1s", "crash": "leader", "restart_after": "20s"},
-        {"at": "30s", "crash": "contenders", "restart_after": "2s"},
-        {"at": "30s", "wipe": "servers", "restart_after": "1s"},
+        {"at": "1s", "crash": "leader", "for": "20s"},
+        {"at": "30s", "crash": "contenders", "for": "2s"},
+        {"at": "30s", "wipe": "servers", "for": "1s"},
     ]
     workload = {"name": "external-store", "fenced": fenced, "rate": "2/s"}
 
@@ -204,16 +204,14 @@ def test_a_new_leader_with_a_lower_token_is_not_stale(fenced: bool) -> None:
     assert ("tokens-started-again" in codes(result)) == fenced
 
 
-@pytest.mark.parametrize(
-    "harmless", [{"delete_lock": "a follower"}, {"wipe": "a server", "restart_after": "1s"}]
-)
+@pytest.mark.parametrize("harmless", [{"delete_lock": "a follower"}, {"wipe": "a server", "for": "1s"}])
 def test_what_a_loss_cannot_cause_still_counts(harmless: dict[str, str]) -> None:
     """A leader of etcd 3.4 whose disk hangs revokes live leases."""
     protocol = {"name": "etcd", "preset": "etcd-3.4", "ttl": "10s", "servers": 5}
     faults: list[dict[str, Any]] = [
         {"at": "3s", **harmless},
         {"at": "15s", "disk": {"of": "service leader", "stall": True}, "for": "25s"},
-        {"at": "15.1s", "stop": "a follower", "restart_after": "1s"},
+        {"at": "15.1s", "stop": "a follower", "for": "1s"},
     ]
 
     assert "session_lifetime" in list_failed_properties(
@@ -223,7 +221,7 @@ def test_what_a_loss_cannot_cause_still_counts(harmless: dict[str, str]) -> None
 
 def test_a_livelock_is_overdue_once_the_wiped_node_has_rejoined() -> None:
     protocol = {"name": "raft", "nodes": 3, "election_timeout": "150ms..150.2ms"}
-    faults = [{"at": "1s", "wipe": "n1", "restart_after": "10ms"}, {"at": "20s", "crash": "leader"}]
+    faults = [{"at": "1s", "wipe": "n1", "for": "10ms"}, {"at": "20s", "crash": "leader"}]
 
     result = run_small_world(faults, protocol=protocol, network={"latency": "20ms"}, duration="30s")
 
@@ -232,7 +230,7 @@ def test_a_livelock_is_overdue_once_the_wiped_node_has_rejoined() -> None:
 
 def test_writes_that_only_a_deposed_leader_lacks_are_not_lost() -> None:
     faults = [
-        {"at": "1s", "wipe": "a follower", "restart_after": "10ms"},
+        {"at": "1s", "wipe": "a follower", "for": "10ms"},
         {"at": "3s", "isolate": "leader"},
         {"at": "8s", "crash": "leader"},
     ]
@@ -254,7 +252,7 @@ def test_the_loss_of_a_service_is_no_lost_write_of_its_clients() -> None:
 def test_sentinel_loses_all_writes_with_the_volume_of_its_master() -> None:
     """The master is back before the sentinels give it up, and its replica copies the empty data set."""
     protocol = {"name": "redis-sentinel", "replicas": 1, "down_after_milliseconds": "20s"}
-    faults = [{"at": "5s", "wipe": "leader", "restart_after": "14s"}]
+    faults = [{"at": "5s", "wipe": "leader", "for": "14s"}]
 
     result = run_small_world(faults, protocol=protocol, duration="30s", workload=WRITES | {"clients": 1})
 
@@ -293,7 +291,7 @@ def test_a_deleted_key_does_not_make_the_revisions_of_etcd_start_again() -> None
     """A waiter whose key is gone may lead with its old token. It is then the stale one."""
     faults = [
         {"at": "3s", "delete_lock": "contenders"},
-        {"at": "4s", "crash": "leader", "restart_after": "1s"},
+        {"at": "4s", "crash": "leader", "for": "1s"},
     ]
 
     result = run_small_world(faults, protocol={"name": "etcd", "ttl": "5s"}, duration="20s")
@@ -312,9 +310,7 @@ def test_a_harmless_deletion_is_not_named_beside_a_later_pause() -> None:
 
 
 def test_a_wiped_primary_without_writes_proves_nothing() -> None:
-    result = run_small_world(
-        [{"at": "3s", "wipe": "leader", "restart_after": "1s"}], protocol="redis-sentinel"
-    )
+    result = run_small_world([{"at": "3s", "wipe": "leader", "for": "1s"}], protocol="redis-sentinel")
 
     assert result.status == "inconclusive"
 

@@ -30,7 +30,7 @@ def test_a_late_answer_lets_a_zookeeper_client_lead_too_long(
     The answer to the previous ping must be late too, or the client would give up before the last answer.
     """
     faults: list[dict[str, Any]] = [
-        {"at": "0s", "crash": "n2", "restart_after": "10s"},
+        {"at": "0s", "crash": "n2", "for": "10s"},
         {"at": "19s", "degrade": {"from": "s1", "to": "n1", "latency": "8.9s"}, "for": "15s"},
         {"at": "35s", "degrade": {"from": "s1", "to": "n1", "latency": latency}, "for": "75s"},
         {"at": "45s", "cut": {"from": "n1", "to": "s1"}},

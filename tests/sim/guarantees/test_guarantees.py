@@ -268,7 +268,7 @@ def test_examples_in_the_docstrings() -> None:
 def test_more_nodes_down_than_the_protocol_tolerates(crashed: list[str], stable_storage: bool) -> None:
     """The broken assumption says how many nodes were down."""
     assumptions = Assumptions(stable_storage=stable_storage, down_at_once=1)
-    crash = {"at": "2s", "crash": crashed, "restart_after": "100ms"}
+    crash = {"at": "2s", "crash": crashed, "for": "100ms"}
     broken = "2 nodes were down at once; raft tolerates 1" if len(crashed) == 2 else ""
 
     assert judged(assuming(assumptions, crash), 9000) == (broken, "")
@@ -280,9 +280,9 @@ def test_without_stable_storage_a_node_is_down_until_it_knows_a_leader(
 ) -> None:
     """n1 has restarted when n2 crashes, but is isolated and has not heard of a leader."""
     faults = (
-        {"at": "2s", "crash": "n1", "restart_after": "100ms"},
+        {"at": "2s", "crash": "n1", "for": "100ms"},
         {"at": "2s", "isolate": "n1", "for": "3s"},
-        {"at": "3s", "crash": "n2", "restart_after": "100ms"},
+        {"at": "3s", "crash": "n2", "for": "100ms"},
     )
     broken, _ = judged(assuming(Assumptions(stable_storage=stable_storage, down_at_once=1), *faults), 9000)
 

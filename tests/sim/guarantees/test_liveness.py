@@ -28,7 +28,7 @@ from sim.trace.records import (
     Violated,
 )
 from tests.support.faults import at, of, scenario, world
-from tests.support.handmade_protocol import idle_cluster
+from tests.support.synthetic_protocol import idle_cluster
 
 
 def test_converge_ends_every_fault_and_starts_every_process() -> None:
@@ -36,7 +36,7 @@ def test_converge_ends_every_fault_and_starts_every_process() -> None:
         {"at": "1s", "crash": "n1"},
         {"at": "1s", "isolate": "n2"},
         {"at": "1s", "pause": "n3", "for": "8s"},
-        {"every": "100ms", "first": "2s", "crash": "n2", "restart_after": "1s"},
+        {"every": "100ms", "first": "2s", "crash": "n2", "for": "1s"},
     ]
     cluster = at(world(faults, liveness={"heal_at": "5s", "within": "3s"}), 5100)
 

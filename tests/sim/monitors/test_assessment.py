@@ -19,7 +19,7 @@ from sim.trace.records import (
     Record,
     Resumed,
 )
-from tests.support.handmade_runs import recorded
+from tests.support.synthetic_runs import recorded
 
 SERVERS = tuple("abcde")
 

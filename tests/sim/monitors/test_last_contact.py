@@ -20,8 +20,8 @@ from sim.cluster.cluster import Cluster
 from sim.network.contact import Contact
 from sim.trace.records import ClientFailed, LastContact
 from tests.support.faults import at, of, scenario
-from tests.support.handmade_protocol import idle_cluster
-from tests.support.handmade_runs import TO_ELECT, TO_SERVE
+from tests.support.synthetic_protocol import idle_cluster
+from tests.support.synthetic_runs import TO_ELECT, TO_SERVE
 from tests.support.world import Ping
 
 Sending = tuple[int, str, str, Any]

@@ -9,8 +9,8 @@ from sim.invariants.log import CommitOnQuorum
 from sim.trace.cluster_state import ClusterState
 from sim.trace.records import MembersChanged, Started, get_start
 from tests.support.faults import at, of, world
-from tests.support.handmade_runs import assessed, recorded
 from tests.support.invariant_replay import Replay
+from tests.support.synthetic_runs import assessed, recorded
 
 SERVERS = ("n1", "n2", "n3", "n4", "n5")
 RAFT: dict[str, Any] = {"name": "raft", "nodes": 5, "voters": 3, "membership": "joint"}

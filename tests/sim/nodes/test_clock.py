@@ -296,7 +296,7 @@ def test_slewing_comes_on_top_of_the_own_rate() -> None:
 @pytest.mark.parametrize(("fault", "uptime_s"), [("crash", 7), ("power_off", 2)])
 def test_the_monotonic_clock_starts_again_only_if_the_machine_boots(fault: str, uptime_s: int) -> None:
     """The node is back at 5 s of 7 s. Its wall clock runs on in either case."""
-    faults = [{"at": "1s", fault: "n1", "restart_after": "4s"}]
+    faults = [{"at": "1s", fault: "n1", "for": "4s"}]
     cluster = build(
         topology_of(from_dict({"warm_up": "0s", "duration": "7s", "protocol": "raft", "faults": faults})),
         seed=1,

@@ -76,7 +76,7 @@ def test_an_exit_is_recorded_as_the_act_of_the_process() -> None:
 
 @pytest.mark.parametrize("fault", ["crash", "power_off", "stop"])
 def test_a_fault_keeps_down_a_process_that_awaits_its_restart(fault: str) -> None:
-    cluster = at(alone("2s", [{"at": "2s", fault: "n1", "restart_after": "5s"}]), 1000)
+    cluster = at(alone("2s", [{"at": "2s", fault: "n1", "for": "5s"}]), 1000)
     leave(cluster)
 
     assert [record.at_ns // MS for record in of(at(cluster, 9000), Started)] == [0, 7000]

@@ -9,7 +9,7 @@ from sim.errors import ScenarioError
 from sim.faults import Fault
 
 SMALL = """\
-schema: 2
+warm_up: 0s
 name: small
 description: Nothing happens.
 duration: 30s

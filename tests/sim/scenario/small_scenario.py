@@ -8,7 +8,7 @@ from leadersim._run.loading import loads
 from sim.errors import ScenarioError
 
 SMALL = """\
-schema: 2
+warm_up: 0s
 name: small
 description: Nothing happens.
 duration: 30s

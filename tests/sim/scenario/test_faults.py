@@ -70,16 +70,16 @@ def test_term_condition() -> None:
     [
         ("crash: leader", {"crash": LEADER, "duration_ns": None}),
         (
-            "power_off: [n1, n2], restart_after: 5s",
+            "power_off: [n1, n2], for: 5s",
             {"power_off": Selector(("n1", "n2")), "duration_ns": 5 * S},
         ),
-        ("stop: leader, restart_after: 5s", {"stop": LEADER, "duration_ns": 5 * S}),
+        ("stop: leader, for: 5s", {"stop": LEADER, "duration_ns": 5 * S}),
         ("campaign: n1", {"campaign": Selector(("n1",))}),
         ("transfer: leader, to: n1", {"selectors": (LEADER, Selector(("n1",)))}),
         ("members: {voters: n1, remove: n2}", {"selectors": (LEADER, Selector(("n1",)), Selector(("n2",)))}),
         ("pause: n1, for: 2s", {"pause": Selector(("n1",)), "duration_ns": 2 * S}),
         ("pause: n1, for: {uniform: [5s, 40s]}", {"duration_ns": Uniform(5 * S, 40 * S)}),
-        ("crash: n1, restart_after: {exponential: {mean: 1min}}", {"duration_ns": Exponential(60 * S)}),
+        ("crash: n1, for: {exponential: {mean: 1min}}", {"duration_ns": Exponential(60 * S)}),
         ("slow: servers, factor: 10x, for: 2s", {"slow": Selector(("servers",)), "factor": 10.0}),
         (
             "partition: [[leader, n1], others]",

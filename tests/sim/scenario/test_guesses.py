@@ -40,7 +40,7 @@ FORMS = {
     "workload: {name: distributed-lock, hold: 1s}": "workload: {name: distributed-lock, hold: [1s, 1s]}",
     "- {at: 1s, loss: 5%, nodes: [n1, follower]}": "- {at: 1s, loss: 5%, node: [n1, a follower]}",
     "warm_up: 0": "warm_up: 0s",
-    "- {at: 0, crash: n1, for: 1s..2s}": "- {at: 0s, crash: n1, restart_after: {uniform: [1s, 2s]}}",
+    "- {at: 0, crash: n1, for: 1s..2s}": "- {at: 0s, crash: n1, for: {uniform: [1s, 2s]}}",
     "- {at: {uniform: [1s, 2s]}, stop: n1}": "- {at: 1s..2s, stop: n1}",
     "expect: [downtime < 1s]": "expect: {downtime: < 1s}",
     "preconditions: {outages: 1..2}": "preconditions: [outages >= 1, outages <= 2]",
@@ -68,7 +68,7 @@ GUESSES = {
     "- {every: 9s, jitter: 3s, delay: 20ms, for: 1s}": "- {every: 9s, latency: 20ms, jitter: 3s, for: 1s}",
     "- {at: 2s, drift: -5%}": "- {at: 2s, drift: -5%, node: leader}",
     "- {at: 2s, heal: true}": "- {at: 2s, heal: all}",
-    "- {at: 2s, stop: n1, restart_after: never}": "- {at: 2s, stop: n1}",
+    "- {at: 2s, stop: n1, for: never}": "- {at: 2s, stop: n1}",
     "network: {latency: 1ms..5ms, jitter: 1ms}": "network: {latency: 1ms..5ms}",
     "network: {latency: 2ms, jitter: 5ms}": "network: {latency: 2ms, jitter: 2ms}",
     "protocol: {name: raft, timeout: 1s..3s}": "protocol: {name: raft, election_timeout: 1s..3s}",
@@ -161,13 +161,6 @@ def test_a_printed_duration_is_read(duration_ns: int) -> None:
     assert duration(format_duration(duration_ns)) == duration_ns
 
 
-@pytest.mark.parametrize(("written", "changed"), [("for", "restart_after"), ("restart_after", "for")])
-def test_either_key_overrides_the_length_of_a_crash(written: str, changed: str) -> None:
-    text = complete(f"- {{at: 1s, crash: n1, {written}: 1s}}")
-
-    assert leadersim.loads(text, overrides=[f"faults.0.{changed}=3s"]).faults[0].duration_ns == 3 * SECOND
-
-
 @pytest.mark.parametrize("setting", ["nodes.start", "nodes.service_time", "disk.write", "disk.fsync"])
 def test_a_value_for_some_nodes_delays_only_those(setting: str) -> None:
     """Five nodes can elect without two of them, but not without three."""
@@ -196,7 +189,6 @@ def test_a_guess_gets_a_corrected_line_that_loads(guess: str, corrected: str) ->
         "workload: {name: distributed-lock, every: 5s}",  # it has `retry`
         "expect: {unavailability: < 1%}",
         "network: {latency: 1ms, delay: 2ms}",
-        "- {at: 1s, crash: n1, for: 1s, restart_after: 2s}",
         "- {at: 1s, kill: n9}",
         "network: {jitter: 5ms}",
         "- {at: [1s, 2s], crash: n1}",

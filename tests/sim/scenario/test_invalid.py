@@ -132,14 +132,14 @@ def test_bad_protocols(written: str, expected: str) -> None:
 
 def test_other_versions_are_refused() -> None:
     """A file of a newer version gets a hint, not a list of unknown keys."""
-    assert "found version 4, newer than 3" in problems(SMALL.replace("schema: 2", "schema: 4"))[0]
-    assert "found version 1, expected 2" in problems(SMALL.replace("schema: 2", "schema: 1"))[0]
+    assert "found version 4, newer than 3" in problems(SMALL.replace("warm_up: 0s", "schema: 4"))[0]
+    assert "found version 1, expected 3" in problems(SMALL.replace("warm_up: 0s", "schema: 1"))[0]
 
 
 def test_every_mistake_is_reported_at_once_and_once() -> None:
     """Mistakes of the text, of the schema and of names come together, in the order of the file."""
     text = (
-        "schema: 2\n"
+        "warm_up: 0s\n"
         "name: Small One\n"
         "duration: 30\n"
         "duration: 40\n"

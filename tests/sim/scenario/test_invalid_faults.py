@@ -121,7 +121,7 @@ def test_bad_faults(written: str, expected: str) -> None:
 @pytest.mark.parametrize(
     "entries",
     [
-        ("at: 5s, crash: n1, restart_after: 10s", "at: 7s, pause: n1, for: 1s"),
+        ("at: 5s, crash: n1, for: 10s", "at: 7s, pause: n1, for: 1s"),
         ("at: 5s, crash: n1", "at: 7s, crash: [n2, n1]"),
         ("at: 5s, crash: all", "at: 7s, pause: region eu, for: 1s"),
         ("at: 5s, pause: servers, for: 5s", "at: 7s, crash: n3"),
@@ -156,9 +156,9 @@ def test_contradictions_are_refused_with_both_lines(entries: tuple[str, str], or
     "entries",
     [
         # The leader of 7 s is another one than that of 5 s.
-        ("at: 5s, crash: leader, restart_after: 10s", "at: 7s, crash: leader, restart_after: 10s"),
+        ("at: 5s, crash: leader, for: 10s", "at: 7s, crash: leader, for: 10s"),
         ("at: 5s, pause: leader, for: 5s", "at: 7s, pause: leader, for: 5s"),
-        ("at: 5s, crash: n1, restart_after: 2s", "at: 7s, crash: n1"),
+        ("at: 5s, crash: n1, for: 2s", "at: 7s, crash: n1"),
         ("at: 5s, crash: n1", "at: 6s, restart: n1", "at: 7s, crash: n1"),
         ("at: 5s, crash: n1", "at: 6s, restart: a server", "at: 7s, crash: n1"),
         ("at: 5s, crash: [n1, n2]", "at: 7s, crash: n3"),
@@ -173,7 +173,7 @@ def test_contradictions_are_refused_with_both_lines(entries: tuple[str, str], or
         ("at: 5s, bridge: n3", "at: 7s, partition: [n1, n3]"),
         ("at: 5s, partition: [[n1], [others]]", "at: 7s, isolate: n3"),
         ("at: 5s, disk: {of: n1, stall: true}", "at: 7s, disk: {of: n1, lying: true}"),
-        ("every: 5s, crash: n1, restart_after: 10s", "at: 7s, crash: n1"),
+        ("every: 5s, crash: n1, for: 10s", "at: 7s, crash: n1"),
         ("at: 5s, crash: leader", "at: 7s, restart: all"),
         ("rate: 1/s, crash: a follower", "at: 1s, restart: n1"),
         ("at: 5s, disk: {of: n1, full: true}", "at: 7s, restart: n1"),

@@ -20,7 +20,7 @@ from tests.support.scenarios import all_scenarios
 
 FULL = """\
 # yaml-language-server: $schema=../scenario.schema.json
-schema: 2
+warm_up: 0s
 name: full
 description: Everything at once.
 duration: 10min
@@ -54,11 +54,11 @@ disk:
 nodes: {service_time: 20us}
 liveness: {heal_at: 9min, within: 10s}
 faults:
-  - {at: 1s, power_off: [n1, n2], restart_after: 5s, description: power}
+  - {at: 1s, power_off: [n1, n2], for: 5s, description: power}
   - {every: 30s, at: 5s, until: 60s, jitter: 1s, pause: leader, for: 2s}
   - {rate: 6/min, from: 10s, until: 8min, slow: a follower, factor: 10x, for: 5s}
   - {when: {event: leader_elected, node: contenders, term: ">= 3"}, delay: 5ms, times: 3, crash: that node}
-  - {when: {event: saving, node: leader, record: hard_state}, crash: that node, restart_after: 10ms}
+  - {when: {event: saving, node: leader, record: hard_state}, crash: that node, for: 10ms}
   - {at: 100s, partition: [[leader], [others]], for: 3s, mode: hold}
   - {at: 110s, cut: {from: leader, to: followers}, for: 3s}
   - {at: 120s, isolate: majority without the leader, direction: in}

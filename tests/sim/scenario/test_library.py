@@ -16,7 +16,7 @@ def shipped(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> Path:
     root = tmp_path / "scenarios"
     for name in ("basics/leader-crash.yaml", "basics/two.yaml", "wan/two.yaml", "basics/notes.txt"):
         (root / name).parent.mkdir(parents=True, exist_ok=True)
-        (root / name).write_text("schema: 2\n", encoding="utf-8")
+        (root / name).write_text("warm_up: 0s\n", encoding="utf-8")
     (root / "scenario.schema.json").write_text("{}", encoding="utf-8")
     monkeypatch.setattr("sim.scenario.finding.folder", lambda: root)
     monkeypatch.chdir(tmp_path)

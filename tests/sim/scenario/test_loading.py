@@ -28,7 +28,7 @@ def test_defaults() -> None:
     """What a scenario leaves out is a plain network, exact clocks, instant disks, and seed 1."""
     small = load_small()
 
-    assert (small.schema_version, small.name, small.duration_ns, small.seed) == (2, "small", 30 * S, 1)
+    assert (small.schema_version, small.name, small.duration_ns, small.seed) == (3, "small", 30 * S, 1)
     assert small.network.changes() == {}
     assert LinkSpec() == LinkSpec(Constant(MS), Loss(0.0, 1.0), 0.0, 0.0, Constant(0), False, None, None)
     assert (small.clocks.drift.bound_ppb, small.clocks.drift.by_node) == (0, {})
@@ -42,7 +42,7 @@ def test_defaults() -> None:
 def test_a_name_is_enough_for_a_protocol() -> None:
     """A protocol can be given by its name alone, and overrides can still change its settings."""
     short, full = (
-        loads(f"schema: 2\nname: x\nduration: 1s\nprotocol: {written}\n", overrides=["protocol.nodes=7"])
+        loads(f"warm_up: 0s\nname: x\nduration: 1s\nprotocol: {written}\n", overrides=["protocol.nodes=7"])
         for written in ("raft", "{name: raft}")
     )
 
@@ -63,7 +63,7 @@ def test_a_scenario_can_be_sent_to_another_process() -> None:
 def test_a_mapping_is_as_good_as_a_file() -> None:
     """`from_dict` reads what the notebook writes, under the same rules."""
     values = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "small",
         "description": "Nothing happens.",
         "duration": "30s",

@@ -45,7 +45,7 @@ def test_names_change_nothing_in_a_run(protocol: str) -> None:
     faults = [
         {"at": "20s", "isolate": "leader", "for": "40s"},
         {"at": "70s", "pause": "leader", "for": "5s"},
-        {"at": "80s", "crash": "a server", "restart_after": "2s"},
+        {"at": "80s", "crash": "a server", "for": "2s"},
     ]
     values: dict[str, Any] = {"protocol": protocol, "duration": "90s", "faults": faults}
 

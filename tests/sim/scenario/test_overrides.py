@@ -18,7 +18,7 @@ from sim.syntax.selectors import Selector
 from sim.trace.expectation import Expectation
 
 SMALL = """\
-schema: 2
+warm_up: 0s
 name: small
 description: Nothing happens.
 duration: 30s
@@ -242,7 +242,7 @@ def test_broken_rules_are_refused_unless_unsafe() -> None:
 def test_setting_without_its_block_is_told_where_it_belongs() -> None:
     """`duration` is near as a word, and would change something else."""
     described = {
-        "schema": 2, "name": "x", "description": "X.", "duration": "9s",
+        "warm_up": "0s", "name": "x", "description": "X.", "duration": "9s",
         "protocol": {"name": "kubernetes"}, "workload": {"name": "external-store"},
     }  # fmt: skip
     for key, block in (("lease_duration", "protocol"), ("rate", "workload")):

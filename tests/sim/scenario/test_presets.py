@@ -40,7 +40,7 @@ SPEC = ProtocolSpec(
 
 def toy_scenario(**protocol: Any) -> dict[str, Any]:
     return {
-        "schema": 2, "name": "toy", "description": "A toy.", "duration": "1s",
+        "warm_up": "0s", "name": "toy", "description": "A toy.", "duration": "1s",
         "protocol": {"name": "tests.sim.scenario.test_presets:SPEC", **protocol},
     }  # fmt: skip
 

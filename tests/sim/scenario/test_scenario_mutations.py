@@ -14,7 +14,7 @@ from sim.scenario import Scenario
 from sim.syntax.quantities import DURATIONS, duration, write_duration
 
 VALID = """\
-schema: 2
+warm_up: 0s
 name: sample
 description: Something of everything.
 duration: 30s
@@ -29,7 +29,7 @@ clocks: {drift: {n1: 100ppm}, drift_model: {piecewise: [{at: 1s, rate: 5%}]}, nt
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 liveness: {heal_at: 25s, within: 5s}
 faults:
-  - {at: 10s, crash: leader, restart_after: 5s}
+  - {at: 10s, crash: leader, for: 5s}
   - {at: 20s, partition: [[leader], [others]], for: 3s}
   - {every: 3s, pause: a follower, for: 1s}
   - {when: {event: saving, node: n2}, crash: that node}
@@ -230,7 +230,7 @@ def test_overrides(path: str, value: str) -> None:
 def test_arbitrary_values_do_not_crash_the_loader(key: str, value: object) -> None:
     """`from_dict` may be given anything, too."""
     sample = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "sample",
         "description": "x",
         "duration": "30s",

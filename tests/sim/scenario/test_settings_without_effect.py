@@ -40,7 +40,7 @@ def test_a_feature_that_is_off_anyway_may_be_switched_off() -> None:
 def test_a_setting_without_effect_cannot_be_varied(tmp_path: Path) -> None:
     """`--vary` must not show identical configurations as different ones."""
     file = tmp_path / "plain.yaml"
-    file.write_text("{schema: 2, duration: 5s, protocol: raft}", "utf-8")
+    file.write_text("{warm_up: 0s, duration: 5s, protocol: raft}", "utf-8")
 
     with pytest.raises(ScenarioError, match="no effect"):
         leadersim.sweep(file, seeds=range(1), vary={"protocol.clock_drift_bound": [1.1, 1.2]})

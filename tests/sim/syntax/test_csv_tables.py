@@ -21,7 +21,7 @@ def load_with_tables(folder: Path, extra: str, **files: str) -> Scenario:
     """Load a small scenario from a folder with these CSV files."""
     for name, text in files.items():
         (folder / f"{name}.csv").write_text(text, encoding="utf-8")
-    head = "schema: 2\nname: small\ndescription: x\nduration: 30s\nprotocol: {name: raft, nodes: 3}\n"
+    head = "warm_up: 0s\nname: small\ndescription: x\nduration: 30s\nprotocol: {name: raft, nodes: 3}\n"
     (folder / "x.yaml").write_text(head + extra, encoding="utf-8")
     return load(folder / "x.yaml")
 

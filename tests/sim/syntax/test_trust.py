@@ -18,7 +18,7 @@ from sim.errors import ScenarioError
 from sim.scenario import Scenario
 from sim.syntax.csv_cells import LINES_MAX
 
-HEAD = "schema: 2\nname: theirs\ndescription: x\nduration: 2s\n"
+HEAD = "warm_up: 0s\nname: theirs\ndescription: x\nduration: 2s\n"
 RAFT = "protocol: {name: raft, nodes: 3}\n"
 TRAP = """\
 from pathlib import Path
@@ -93,7 +93,7 @@ def test_python_callers_are_trusted_unless_they_say_no(folder: Path, monkeypatch
     file = written(NAMES_CODE["protocol"])
     monkeypatch.syspath_prepend(folder)
     values = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "x",
         "description": "x",
         "duration": "1s",

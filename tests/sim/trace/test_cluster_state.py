@@ -19,7 +19,7 @@ from sim.trace.records import (
     Started,
     get_start,
 )
-from tests.support.handmade_runs import END, TO_SERVE, crash, isolation, recorded
+from tests.support.synthetic_runs import END, TO_SERVE, crash, isolation, recorded
 
 
 def world_after(

@@ -23,7 +23,7 @@ from sim.trace.records import (
     Started,
     get_start,
 )
-from tests.support.handmade_runs import TO_ELECT, crash, elected, fault, isolation, recorded
+from tests.support.synthetic_runs import TO_ELECT, crash, elected, fault, isolation, recorded
 
 
 def state_after(*events: Record, **cluster: Any) -> ClusterState:

@@ -67,9 +67,7 @@ def test_application_is_notified_when_it_leads_and_when_it_stops() -> None:
 
 
 def test_crashed_application_is_not_notified_and_a_restart_creates_a_new_one() -> None:
-    cluster, told = diaries(
-        {"at": "3s", "crash": "leader", "restart_after": "1s"}, {"at": "6s", "crash": "leader"}
-    )
+    cluster, told = diaries({"at": "3s", "crash": "leader", "for": "1s"}, {"at": "6s", "crash": "leader"})
     at(cluster, 9000)
 
     assert all(what.startswith("leads") for _, _, _, what in told)

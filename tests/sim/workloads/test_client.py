@@ -273,7 +273,7 @@ def test_reads_and_writes_come_in_the_share_that_was_asked_for() -> None:
 
 def test_crashed_client_starts_with_numbers_that_it_never_used() -> None:
     """Servers would take a reused serial for an old command, and repeat its answer."""
-    faults = [{"at": "1050ms", "crash": "c1", "restart_after": "1s"}]
+    faults = [{"at": "1050ms", "crash": "c1", "for": "1s"}]
     result = run(scenario(faults, workload=STEADY), trace="summary")
     serials = [record.serial for record in result.details if type(record) is Operation]
 
@@ -315,7 +315,7 @@ def test_a_refusal_is_certain_only_without_duplicates(duplicate: str, certain: b
     """`not_leader` says that this copy of the request was not taken; another copy may have been."""
     result = run(
         {
-            "schema": 2,
+            "warm_up": "0s",
             "name": "refusals",
             "description": "Nobody leads, and every server that can be reached says so.",
             "duration": "4s",

@@ -12,8 +12,8 @@ from sim.nodes.node import Node
 from sim.trace.records import ClientFailed
 from sim.workloads.client_failures import ClientFailures
 from tests.support.faults import at, of, scenario
-from tests.support.handmade_protocol import idle_cluster
-from tests.support.handmade_runs import TO_ELECT
+from tests.support.synthetic_protocol import idle_cluster
+from tests.support.synthetic_runs import TO_ELECT
 
 
 class Bench:

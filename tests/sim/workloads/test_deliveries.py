@@ -19,7 +19,7 @@ WORKLOADS = pytest.mark.parametrize("workload", ["job-scheduler", "rate-limiter"
 
 
 def simulate(workload: object, *faults: object, **settings: object) -> Result:
-    defaults = {"schema": 2, "duration": "30s", "protocol": LEASE, "network": {"latency": "2ms"}}
+    defaults = {"warm_up": "0s", "duration": "30s", "protocol": LEASE, "network": {"latency": "2ms"}}
     return run({**defaults, "workload": workload, "faults": list(faults), **settings}, seed=1)
 
 
@@ -123,7 +123,7 @@ def test_neither_correct_refusals_nor_a_lack_of_requests_are_silence(settings: d
 
 
 def test_a_subscriber_that_is_down_costs_no_availability() -> None:
-    crash = {"at": "7s", "crash": "c3", "restart_after": "10s"}
+    crash = {"at": "7s", "crash": "c3", "for": "10s"}
 
     assert simulate({"name": "config-updates", "interval": "5s"}, crash).metrics["downtime"] == 0
 

@@ -72,7 +72,7 @@ def test_fence_waits_for_the_disk_before_a_write_takes_effect() -> None:
 
 
 def test_fence_survives_a_crash_of_the_store() -> None:
-    bench = Bench("external-store", True, {"at": "50ms", "crash": "r1", "restart_after": "10ms"})
+    bench = Bench("external-store", True, {"at": "50ms", "crash": "r1", "for": "10ms"})
     bench.write(10, "n1", 5)
     bench.write(70, "n1", 4)
 
@@ -82,7 +82,7 @@ def test_fence_survives_a_crash_of_the_store() -> None:
 def test_store_that_crashes_before_its_fsync_loses_write_and_term_together() -> None:
     """Had the write counted and the term been lost, the older term would be accepted after the newer."""
     saving = {"event": "saving", "record": "admitted"}
-    crash = {"when": saving, "crash": "that node", "restart_after": "10ms"}
+    crash = {"when": saving, "crash": "that node", "for": "10ms"}
     bench = Bench("external-store", True, crash, fsync="20ms")
     bench.send(10, "n1", StoreWrite, 5)
     bench.send(50, "n1", StoreWrite, 4)

@@ -17,7 +17,7 @@ DATABASE = {"name": "database-primary"}
 
 def run_workload(protocol: object = LEASE, workload: object = DATABASE, **keys: object) -> leadersim.Result:
     """Run a scenario of five seconds."""
-    scenario = {"schema": 2, "duration": "5s", "protocol": protocol, "workload": workload}
+    scenario = {"warm_up": "0s", "duration": "5s", "protocol": protocol, "workload": workload}
     return leadersim.run(scenario | keys, seed=1)
 
 
@@ -115,7 +115,7 @@ def test_a_backlog_that_a_fault_builds_up_is_a_result(fault: dict[str, str]) -> 
 
 def test_under_latency_downtime_meets_a_limit_only_with_a_workload() -> None:
     slower = {"at": "1s", "degrade": {"from": "leader", "to": "all", "latency": "2s"}, "for": "2s"}
-    scenario = {"schema": 2, "duration": "8s", "protocol": "raft", "faults": [slower]}
+    scenario = {"warm_up": "0s", "duration": "8s", "protocol": "raft", "faults": [slower]}
     scenario["expect"] = {"downtime": "< 8s"}
     writes = {"workload": {"name": "external-store", "fenced": True}}
     without, with_writes = (

@@ -18,7 +18,7 @@ def database_scenario(
 ) -> leadersim.Scenario:
     return leadersim.load(
         {
-            "schema": 2,
+            "warm_up": "0s",
             "name": "database",
             "duration": "25s",
             "protocol": {"name": "tests.support.scripted_database:SPEC", "synchronous": synchronous},

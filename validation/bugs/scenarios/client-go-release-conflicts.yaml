@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 35s
 protocol:
   name: validation.conformance.libraries:clientgo

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 30s
 protocol:
   name: validation.conformance.libraries:etcdraft
@@ -6,7 +7,7 @@ protocol:
 network: {latency: {uniform: [1ms, 3ms]}}
 clocks: {offset: {uniform: [-5ms, 5ms]}}  # old releases seed from the clock
 faults:
-  - {at: 0s, crash: n3, restart_after: 14s}  # n3 misses two elections
-  - {at: 4s, crash: leader, restart_after: 1s}
+  - {at: 0s, crash: n3, for: 14s}  # n3 misses two elections
+  - {at: 4s, crash: leader, for: 1s}
   - {at: 13s, crash: leader}
 expect: {not_recovered: 0}

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 28s
 protocol:
   name: validation.conformance.libraries:hashicorp
@@ -6,5 +7,5 @@ protocol:
   pre_vote: false
 network: {latency: {uniform: [1ms, 3ms]}}
 faults:
-  - {at: 5s, crash: a follower, restart_after: {uniform: [12s, 16s]}}
+  - {at: 5s, crash: a follower, for: {uniform: [12s, 16s]}}
 expect: {leadership_lost: 0}

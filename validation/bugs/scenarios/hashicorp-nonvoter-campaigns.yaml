@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 12s
 protocol:
   name: validation.conformance.libraries:hashicorp

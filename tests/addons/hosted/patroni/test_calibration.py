@@ -65,7 +65,7 @@ def simulate(trial: Trial, seed: int) -> dict[str, float | None]:
     at_s = last_cycle_s(trial["settings"], seed) + float(trial["since_cycle_s"])
     fault = {"at": f"{at_s:.3f}s", **FAULTS[trial["fault"]]}
     if trial["duration_s"]:
-        fault["restart_after" if "crash" in fault else "for"] = f"{trial['duration_s']}s"
+        fault["for"] = f"{trial['duration_s']}s"
     duration = f"{at_s + float(trial['duration_s'] or 0) + 10:.0f}s"
     result = run(patroni_scenario(fault, duration=duration, **parameters(trial["settings"])), seed=seed)
     ends = (record.at_ns / 1e9 - at_s for record in result.records if type(record) is LostLeadership)

@@ -217,7 +217,7 @@ def test_the_mitigations_are_the_safeguards_and_the_timers() -> None:
         ("raft", {"crash": "n1", "process": "patroni"}, "a node of raft runs only one process"),
         ("patroni", {"crash": "n1", "process": "etcd"}, "expected one of patroni, postgres"),
         ("patroni", {"stop": "servers", "process": "patroni"}, "only the contenders run Patroni"),
-        ("patroni", {"crash": "n1", "process": "postgres", "restart_after": "1s"}, "Patroni restarts"),
+        ("patroni", {"crash": "n1", "process": "postgres", "for": "1s"}, "Patroni restarts"),
         ("patroni", {"stop": "n1", "process": "patroni", "grace_period": "1s"}, "only when the whole node"),
         ("patroni", {"power_off": "n1", "process": "patroni"}, "unknown key 'process'"),
     ],

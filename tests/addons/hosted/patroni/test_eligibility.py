@@ -38,13 +38,13 @@ def at(seconds: int, **fault: Any) -> dict[str, Any]:
 
 LAGGING = [at(20, cut={"from": "n1", "to": ["n2", "n3"]}), at(35, power_off="n1")]
 MISSED_PROMOTION = [
-    at(20, power_off="n3", restart_after="40s"), at(21, stop="n1"), at(59, power_off="n2"),
+    at(20, power_off="n3", **{"for": "40s"}), at(21, stop="n1"), at(59, power_off="n2"),
 ]  # fmt: skip
-LONG_AWAY = [at(20, power_off="n2", restart_after="45s"), at(60, power_off="n1")]
+LONG_AWAY = [at(20, power_off="n2", **{"for": "45s"}), at(60, power_off="n1")]
 QUORUM = {"nodes": 4, "synchronous_mode": "quorum"}
 SYNCHRONOUS = {"nodes": 3, "synchronous_mode": True}
 # n3 is away while the synchronous standby is chosen.
-WITH_STANDBY = [at(5, crash="n3", restart_after="15s"), at(40, power_off=["n1", "n2"])]
+WITH_STANDBY = [at(5, crash="n3", **{"for": "15s"}), at(40, power_off=["n1", "n2"])]
 
 
 @needs_patroni

@@ -63,7 +63,7 @@ def test_patroni_does_not_need_six() -> None:
 
 
 def test_a_patroni_that_is_back_before_the_lock_expires_keeps_its_primary() -> None:
-    fault = {"at": "15s", "crash": "leader", "process": "patroni", "restart_after": "5s"}
+    fault = {"at": "15s", "crash": "leader", "process": "patroni", "for": "5s"}
     result = run(short(fault, watchdog=True, duration="45s"))
 
     assert len(primaries(result)) == 1
@@ -197,15 +197,15 @@ def test_a_gap_ends_the_run_although_patroni_would_go_on(gap: str, phrase: str) 
 def test_strict_synchronous_replication_loses_nothing_under_random_faults(store: str, mode: str) -> None:
     lasting = {"uniform": ["1s", "30s"]}
     faults: list[dict[str, Any]] = [
-        {"power_off": "leader", "restart_after": lasting},
+        {"power_off": "leader", "for": lasting},
         {"isolate": "leader", "for": lasting},
-        {"crash": "service leader", "restart_after": lasting},
+        {"crash": "service leader", "for": lasting},
         {"pause": "leader", "process": "patroni", "for": lasting},
         {"pause": "a follower", "process": "postgres", "for": lasting},
         {"crash": "leader", "process": "postgres"},
-        {"crash": "leader", "process": "patroni", "restart_after": lasting},
+        {"crash": "leader", "process": "patroni", "for": lasting},
         {"pause": "servers", "for": lasting},
-        {"stop": "leader", "restart_after": lasting},
+        {"stop": "leader", "for": lasting},
         {"freeze": "leader", "for": lasting},
     ]
     settings: dict[str, Any] = {
@@ -243,7 +243,7 @@ def test_a_finding_names_the_tag_of_the_only_standby() -> None:
 
 
 def test_a_primary_without_its_disk_gives_up_the_key_and_returns_as_a_copy() -> None:
-    result = run(short({"at": "15s", "wipe": "leader", "restart_after": "1s"}, duration="45s"))
+    result = run(short({"at": "15s", "wipe": "leader", "for": "1s"}, duration="45s"))
     (_, old), (promoted_s, new) = primaries(result)
 
     assert promoted_s < 15 + 20 - 5, "the key was released, and did not expire"
@@ -254,7 +254,7 @@ def test_a_primary_without_its_disk_gives_up_the_key_and_returns_as_a_copy() -> 
 
 def test_a_wiped_standby_is_not_promoted() -> None:
     faults = (
-        {"at": "15s", "wipe": "a follower", "restart_after": "1s"},
+        {"at": "15s", "wipe": "a follower", "for": "1s"},
         {"at": "15.5s", "power_off": "leader"},
     )
     result = run(short(*faults, nodes=2, duration="20s"))

@@ -12,7 +12,7 @@ def run_with_store(
 ) -> leadersim.Result:
     """Run the service `MODULE:NAME` with writes to an external store."""
     scenario = {
-        "schema": 2,
+        "warm_up": "0s",
         "name": "servers",
         "description": "A service talks to a server.",
         "duration": f"{duration_s}s",

@@ -21,7 +21,7 @@ def test_the_lock_passes_on_when_its_lease_expires() -> None:
 @pytest.mark.slow
 def test_the_lock_survives_a_restart_of_all_members() -> None:
     """A new leader of etcd gives each lease its full time to live again."""
-    faults = [{"at": "15s", "crash": "servers", "restart_after": "1s"}, {"at": "15s", "crash": "leader"}]
+    faults = [{"at": "15s", "crash": "servers", "for": "1s"}, {"at": "15s", "crash": "leader"}]
     result = run_with_store(LOCK, *faults, duration_s=40)
 
     assert 1 + 10 <= (result.metrics["failover_time"] or 0) < 25

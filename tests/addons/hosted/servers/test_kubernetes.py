@@ -53,7 +53,7 @@ def test_only_one_of_the_simultaneous_patches_succeeds() -> None:
 
 def test_the_lease_survives_a_crash_of_the_api_server() -> None:
     """The leader cannot reach the server when it returns, but the others must still wait for the Lease."""
-    crash = {"at": "10s", "crash": "s1", "restart_after": "100ms"}
+    crash = {"at": "10s", "crash": "s1", "for": "100ms"}
     result = run_with_store(
         f"{__name__}:SPEC", crash, {"at": "10s", "pause": "leader", "for": "3s"}, duration_s=25
     )
@@ -62,7 +62,7 @@ def test_the_lease_survives_a_crash_of_the_api_server() -> None:
 
 
 def test_the_lease_is_lost_with_the_disk_of_the_api_server() -> None:
-    wipe = {"at": "10s", "wipe": "s1", "restart_after": "100ms"}
+    wipe = {"at": "10s", "wipe": "s1", "for": "100ms"}
     result = run_with_store(f"{__name__}:SPEC", wipe, duration_s=15)
 
     raised = {record.exception for record in result.records if type(record) is ProcessRaised}

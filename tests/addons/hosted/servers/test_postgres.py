@@ -48,9 +48,7 @@ def test_the_lock_passes_on_at_once_when_its_holder_is_killed() -> None:
 
 
 def test_a_restart_of_the_server_frees_a_lock_whose_holder_does_not_notice() -> None:
-    result = run_with_store(
-        f"{__name__}:SPEC", {"at": "5s", "crash": "s1", "restart_after": "1s"}, duration_s=15
-    )
+    result = run_with_store(f"{__name__}:SPEC", {"at": "5s", "crash": "s1", "for": "1s"}, duration_s=15)
 
     assert result.metrics["stale_writes"]
 

@@ -66,17 +66,14 @@ def test_the_lease_expires_by_the_clock_of_the_server() -> None:
 
 @pytest.mark.parametrize("fault", ["crash", "power_off"])
 def test_a_committed_row_survives(fault: str) -> None:
-    assert len(starts_s(f"{__name__}:CLAIM", {"at": "2500ms", fault: "s1", "restart_after": "1s"})) == 1
+    assert len(starts_s(f"{__name__}:CLAIM", {"at": "2500ms", fault: "s1", "for": "1s"})) == 1
 
 
 @pytest.mark.soak
 def test_a_disk_that_lies_loses_the_row() -> None:
     lying = {"at": "500ms", "disk": {"of": "s1", "lying": True}}
 
-    assert (
-        len(starts_s(f"{__name__}:CLAIM", lying, {"at": "2500ms", "power_off": "s1", "restart_after": "1s"}))
-        == 2
-    )
+    assert len(starts_s(f"{__name__}:CLAIM", lying, {"at": "2500ms", "power_off": "s1", "for": "1s"})) == 2
 
 
 def test_a_writer_that_has_waited_for_a_commit_checks_its_condition_again() -> None:

@@ -1,5 +1,6 @@
 # With a clock rate of -50%, the holder overstays its lease. That split brain raises the availability.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 16s
 protocol: {name: lock-server, nodes: 3, ttl: 3s, poll_interval: 100ms}
 workload: {name: external-store, rate: 5/s}

@@ -1,5 +1,6 @@
 # A follower returns and deposes the leader. It last heard the leader 30 s before, but the majority did not.
-schema: 2
+schema: 3
+warm_up: 0s
 seed: 4
 duration: 48s
 protocol: {name: raft, nodes: 3, election_timeout: [1s, 2s], heartbeat_interval: 200ms}

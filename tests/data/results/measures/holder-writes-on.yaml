@@ -1,5 +1,6 @@
 # The holder cannot renew its lease, but writes until it steps down.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 50s
 protocol: {name: lock-server, ttl: 15s}
 network: {latency: {uniform: [1ms, 3ms]}}

@@ -1,5 +1,6 @@
 # Right: nobody is served for 25 of 30 s; FAILED or inconclusive.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 30s
 protocol: {name: raft, nodes: 3}
 network: {latency: {uniform: [1ms, 3ms]}}

@@ -1,5 +1,6 @@
 # Right: inconclusive (did not recover), and the verdict names the downtime.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 10s
 protocol: etcd-cluster
 network: {latency: {uniform: [1ms, 3ms]}}

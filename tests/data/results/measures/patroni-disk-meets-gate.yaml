@@ -1,5 +1,6 @@
 # Right: inconclusive, because the model ignores this fault.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 60s
 protocol: patroni
 network: {latency: {uniform: [1ms, 3ms]}}

@@ -1,5 +1,6 @@
 # The failover is so short that no request fails. It is downtime all the same.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 20s
 protocol: raft
 network: {latency: {uniform: [1ms, 3ms]}, loss: 0.01%}

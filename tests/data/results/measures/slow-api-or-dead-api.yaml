@@ -1,5 +1,6 @@
 # The API server is too slow to be of use for a minute, which is much the same as being dead.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 3min
 protocol: {name: kubernetes, nodes: 2}
 network: {latency: {uniform: [1ms, 3ms]}}

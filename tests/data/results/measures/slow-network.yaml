@@ -1,5 +1,6 @@
 # The leader stays, and no link is cut, but no request succeeds for 20 s.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 60s
 protocol: etcd-cluster
 network: {latency: {uniform: [1ms, 3ms]}}

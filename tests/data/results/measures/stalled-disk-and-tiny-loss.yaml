@@ -1,5 +1,6 @@
 # The leader's disk stalls. The slight packet loss has nothing to do with the election.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 40s
 protocol: etcd-cluster
 network: {latency: {uniform: [1ms, 3ms]}, loss: 0.01%}

@@ -1,5 +1,6 @@
 # Right: two nodes lead when the run stops; FAILED or inconclusive.
-schema: 2
+schema: 3
+warm_up: 0s
 duration: 40s
 protocol: {name: lock-server, ttl: 5s}
 network: {latency: {uniform: [1ms, 3ms]}}

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: bridge-leader
 description: Two halves of the cluster are connected only through the leader. The cluster is unaffected.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: bridge
 description: Two halves of the cluster are connected only through a follower. The half without the leader keeps campaigning.
 duration: 25s

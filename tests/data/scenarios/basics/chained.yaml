@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: chained
 description: In a cluster of three, the link between the leader and one follower fails. The third server still reaches both.
 duration: 25s

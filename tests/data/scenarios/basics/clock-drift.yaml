@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: clock-drift
 description: Clocks run up to 5% fast or slow. Raft's timeouts have enough margin for that.
 duration: 20s
@@ -9,7 +10,7 @@ clocks: {drift: {n1: 5%, n2: -5%, n3: 5%, n4: -5%, n5: 0%}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
-  - {at: 8s..12s, crash: leader, restart_after: 3s}
+  - {at: 8s..12s, crash: leader, for: 3s}
 preconditions: [leader_changes >= 1]
 expect:
   # Heartbeats come at least every 53 ms, and the shortest timeout is 142 ms: only the crash forces a change.

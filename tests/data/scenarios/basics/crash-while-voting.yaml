@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: crash-while-voting
 description: Servers are killed while saving a new term or vote, before it is durable, and may be asked for their vote again.
 duration: 15s
@@ -10,15 +11,15 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - when: {event: saving, record: hard_state}
     crash: that node
-    restart_after: 20ms
+    for: 20ms
     times: 8
     description: between the write and its fsync
-  - {at: 7s, crash: leader, restart_after: 5s}
+  - {at: 7s, crash: leader, for: 5s}
   - when: {event: saving, record: hard_state, nth: 2}
     delay: 500us
     times: 20
     crash: that node
-    restart_after: 20ms
+    for: 20ms
 preconditions: [leaderships >= 2]
 expect:
   # A vote is sent only once it is durable, so no server votes twice in a term.

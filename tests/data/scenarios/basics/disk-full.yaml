@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: disk-full
 description: The leader's disk fills up. The process dies at its next write, and a new leader is elected.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: even-split
 description: Four servers are partitioned into two pairs. Neither pair is a majority, so the cluster is unavailable.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: flapping-link
 description: The link between the leader and one follower flaps. The follower campaigns each time the link is down.
 duration: 25s

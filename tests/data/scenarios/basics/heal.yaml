@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: heal
 description: Two successive leaders are isolated, which leaves no connected majority. A single heal ends both faults.
 duration: 20s

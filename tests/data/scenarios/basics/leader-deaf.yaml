@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: leader-deaf
 description: The leader can send but not receive. Its heartbeats prevent an election, and nothing is committed.
 duration: 20s

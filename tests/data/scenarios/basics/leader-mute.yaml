@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: leader-mute
 description: The leader can receive but not send. It steps down as soon as a follower campaigns.
 duration: 20s

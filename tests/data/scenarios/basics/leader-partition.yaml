@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: leader-partition
 description: The leader and one client are partitioned from the rest. The other servers and the other client continue.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: leader-pause
 description: The leader is paused for 2 s, as in a long garbage collection, and resumes believing that it is still the leader.
 duration: 20s

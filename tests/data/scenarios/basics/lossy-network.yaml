@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: lossy-network
 description: The network drops 5% of messages, and duplicates and reorders others. An election timeout of several heartbeats tolerates this.
 duration: 30s
@@ -8,7 +9,7 @@ network: {latency: {uniform: [1ms, 5ms]}, loss: 5%, duplicate: 2%, reorder: {pro
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
-  - {at: 13s..17s, crash: leader, restart_after: 5s}
+  - {at: 13s..17s, crash: leader, for: 5s}
 preconditions: [leader_changes >= 1]
 expect:
   # A spurious election needs five lost heartbeats in a row. The probability is one in three million, and the run

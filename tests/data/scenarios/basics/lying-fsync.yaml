@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: lying-fsync
 description: All disks acknowledge fsync without persisting, so a power failure loses acknowledged commands. No protocol survives that.
 duration: 20s
@@ -9,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 5s, disk: {of: all, lying: true}, for: 6s}
-  - {at: 10s, crash: all, restart_after: 2s}
+  - {at: 10s, crash: all, for: 2s}
 preconditions: [leaderships >= 2]
 expect:
   lost_writes: "> 0"

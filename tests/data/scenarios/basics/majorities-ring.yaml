@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: majorities-ring
 description: Every server reaches a majority, but no two reach the same one. Plain Raft holds elections until the network heals.
 duration: 25s

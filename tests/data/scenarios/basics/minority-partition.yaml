@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: minority-partition
 description: Two followers are partitioned for 5 s. They campaign without success, and depose the leader when they rejoin.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: quorum-loss
 description: Three of five servers crash. The leader survives and still believes that it leads, but cannot commit.
 duration: 20s
@@ -8,7 +9,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
-  - {at: 8s, crash: majority without the leader, restart_after: 5s}
+  - {at: 8s, crash: majority without the leader, for: 5s}
 preconditions: [operations.info >= 1]
 expect:
   # No protocol could have served without a majority.

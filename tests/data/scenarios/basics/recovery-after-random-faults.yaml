@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: recovery-after-random-faults
 description: Random crashes, pauses, partitions and disk stalls for 15 s. Then all faults are healed and the cluster must recover.
 duration: 25s
@@ -10,8 +11,8 @@ disk: {write: 100us, fsync: {lognormal: {median: 1ms, p99: 8ms}}, torn_writes: 2
 workload: {name: database-primary, rate: 50/s}
 # A run is inconclusive unless every fault strikes a running node, so each occurs at least five times on average.
 faults:
-  - {rate: 30/min, from: 2s, crash: a server, restart_after: 700ms}
-  - {rate: 20/min, from: 2s, crash: leader, restart_after: 300ms}
+  - {rate: 30/min, from: 2s, crash: a server, for: 700ms}
+  - {rate: 20/min, from: 2s, crash: leader, for: 300ms}
   - {rate: 20/min, from: 2s, pause: a server, for: 500ms}
   - {rate: 20/min, from: 2s, partition: [[minority], [others]], for: 1s}
   - {rate: 20/min, from: 2s, isolate: leader, direction: in, for: 1s}

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: restart-all
 description: The whole cluster loses power for 1 s. Acknowledged writes survive.
 duration: 20s
@@ -8,7 +9,7 @@ network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
-  - {at: 10s, crash: all, restart_after: 1s}
+  - {at: 10s, crash: all, for: 1s}
 preconditions: [leader_changes >= 1]
 expect:
   # All servers are down for 1 s, and their election timers restart afterwards.

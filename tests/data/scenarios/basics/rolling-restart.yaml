@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: rolling-restart
 description: The servers are restarted one at a time, as in an upgrade. Leadership moves whenever the leader is restarted.
 duration: 30s
@@ -8,11 +9,11 @@ network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 50/s}
 faults:
-  - {at: 5s, crash: n1, restart_after: 2s}
-  - {at: 9s, crash: n2, restart_after: 2s}
-  - {at: 13s, crash: n3, restart_after: 2s}
-  - {at: 17s, crash: n4, restart_after: 2s}
-  - {at: 21s, crash: n5, restart_after: 2s}
+  - {at: 5s, crash: n1, for: 2s}
+  - {at: 9s, crash: n2, for: 2s}
+  - {at: 13s, crash: n3, for: 2s}
+  - {at: 17s, crash: n4, for: 2s}
+  - {at: 21s, crash: n5, for: 2s}
 preconditions: [leader_changes >= 1]
 expect:
   # Every server restarts, including the first leader. At worst, each election is won by the next server to restart.

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: slow-disk
 description: Every fsync on the leader takes 500 ms. Its outgoing messages, including heartbeats, wait for the disk.
 duration: 20s

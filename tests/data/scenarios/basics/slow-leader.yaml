@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: slow-leader
 description: The leader's process slows down by a factor of 1000. Its heartbeats arrive late, and a new leader is elected.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: wall-clock-jump
 description: Wall clocks jump forwards and backwards by an hour. Raft is unaffected, because it only measures durations.
 duration: 15s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: wan-three-regions
 description: Five servers run in Virginia, Ireland and Tokyo. The leader is isolated for 8 s.
 duration: 30s

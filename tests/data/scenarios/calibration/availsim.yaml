@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: availsim
 description: Five servers with equally long logs start together across a wide area. The run ends when a leader is stable.
 duration: 60s

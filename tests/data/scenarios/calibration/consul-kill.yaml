@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: consul-kill
 description: The leader of Consul 1.7, which has no pre-vote, is killed; three servers on one machine, as they were measured.
 duration: 300s

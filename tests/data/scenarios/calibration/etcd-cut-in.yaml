@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-cut-in
 description: The etcd leader stops receiving. Its heartbeats still arrive until TCP stalls for lack of acknowledgements.
 duration: 40s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-cut-out
 description: The etcd leader can receive but not send. It learns of its successor at once, unless TCP has stalled.
 duration: 40s

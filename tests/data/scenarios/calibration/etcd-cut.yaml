@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-cut
 description: The etcd leader is partitioned from both followers, with a client on each side. It leads until CheckQuorum makes it step down.
 duration: 20s

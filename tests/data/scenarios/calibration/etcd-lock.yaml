@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-lock
 description: The holder of an etcd lock is killed. Its lease expires at the lessor's first scan after the TTL has passed.
 duration: 40s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-pause
 description: The etcd leader is stopped (SIGSTOP); three members on one machine, as they were measured.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-stop
 description: The etcd leader receives SIGTERM and transfers leadership before it exits.
 duration: 40s
@@ -10,7 +11,7 @@ disk: {fsync: {uniform: [200us, 800us]}}
 # negligible compared with an election timeout.
 nodes: {service_time: {lognormal: {median: 250us, p99: 830us}}}
 faults:
-  - {when: {event: leader_elected}, delay: 8s, jitter: 2s, stop: leader, restart_after: 5s}
+  - {when: {event: leader_elected}, delay: 8s, jitter: 2s, stop: leader, for: 5s}
 stop_when: {event: leader_serves, nth: 2, lasting: 1ms}
 preconditions: [leader_changes >= 1]
 # The limit is on the transfer itself, without connections to drain.

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: no-randomness
 description: All timeouts are equal, so that all servers campaign at the same instant, again and again.
 # The calibration runs for ten minutes, but ten seconds already contain 66 rounds.

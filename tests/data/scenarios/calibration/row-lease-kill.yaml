@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: row-lease-kill
 description: The holder of a lease in a database row is killed. The first contender to poll after the lease expires acquires it.
 duration: 30s

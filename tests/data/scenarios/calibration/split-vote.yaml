@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: split-vote
 description: Servers with equal logs and a fixed latency start together. The first round may end in a split vote.
 duration: 60s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: stale-lease-read
 description: A leader is partitioned together with a client, and answers its reads locally after the others have elected a new leader.
 duration: 6s

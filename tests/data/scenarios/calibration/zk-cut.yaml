@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-cut
 description: The leader of a ZooKeeper ensemble is isolated; its followers wait for syncLimit ticks.
 duration: 150s

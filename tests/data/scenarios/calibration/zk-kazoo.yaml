@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-kazoo
 description: The leading client of a kazoo election is killed. The ensemble expires its session at a tick boundary.
 duration: 120s

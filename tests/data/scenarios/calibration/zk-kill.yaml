@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-kill
 description: The leader of a ZooKeeper ensemble is killed; three servers on one machine, as they were measured.
 duration: 150s

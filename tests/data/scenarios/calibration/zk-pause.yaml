@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-pause
 description: Successive leaders of a ZooKeeper ensemble are paused (SIGSTOP). Servers that have led before take over faster.
 duration: 200s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: bully-crash
 description: The coordinator is killed. The next in rank leads until the first restarts and takes over again.
 duration: 30s
@@ -7,7 +8,7 @@ protocol: {name: bully, nodes: 5}
 network: {latency: {uniform: [1ms, 5ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 faults:
-  - {at: 10s, crash: leader, restart_after: 5s}
+  - {at: 10s, crash: leader, for: 5s}
 preconditions: [leader_changes >= 2]
 expect:
   leader_changes: 2

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: bully-slow-answer
 description: Messages take longer than the Bully algorithm assumes. The second in rank presumes the first dead, and both lead.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: constrained-zab
 description: The leader is isolated, and only n2, which lost contact with it earlier, reaches a majority. Zab is stuck, because n2's log is outdated and no other server reaches a quorum.
 duration: 60s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: quorum-loss-zab
 description: Only n2 reaches a majority, and the leader still reaches n2. Zab is stuck, because the other servers see only n2's vote and their own.
 duration: 60s

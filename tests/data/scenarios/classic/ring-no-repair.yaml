@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: ring-no-repair
 description: As in Chang and Roberts' algorithm, the ring does not skip crashed nodes. After one crash, no leader is ever elected again.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: ring-partition
 description: Each side of a partition forms its own ring and elects its own leader.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: blackhole-follower
 description: A follower is isolated. The cluster is unaffected, even when it rejoins.
 duration: 20s

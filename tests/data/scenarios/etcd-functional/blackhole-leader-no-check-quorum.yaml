@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: blackhole-leader-no-check-quorum
 description: The leader is isolated. Without CheckQuorum it believes that it leads until the partition heals.
 duration: 20s

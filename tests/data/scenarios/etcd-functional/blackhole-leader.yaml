@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: blackhole-leader
 description: The leader is isolated; it steps down within two timeouts, and another is elected.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: blackhole-quorum
 description: A majority of the servers is isolated. The cluster is unavailable until the links heal.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: delay-follower
 description: A follower's messages are delayed by about an election timeout in both directions. The others continue.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: delay-leader
 description: The leader's messages are delayed by about an election timeout. It may be replaced, and the cluster recovers afterwards.
 duration: 20s

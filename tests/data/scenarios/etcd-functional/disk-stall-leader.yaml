@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: disk-stall-leader
 description: The leader's disk stalls for 5 s. Heartbeats wait for it, and the others elect a new leader.
 duration: 20s

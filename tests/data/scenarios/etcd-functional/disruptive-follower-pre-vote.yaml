@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: disruptive-follower-pre-vote
 description: A follower stops receiving. With pre-vote its term does not rise, and the leader stays.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: disruptive-follower
 description: A follower stops receiving and campaigns in ever higher terms. It deposes the leader once, after the heal.
 duration: 36s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: leader-superseded
 description: No follower answers; the leader steps down after a timeout or two.
 duration: 20s

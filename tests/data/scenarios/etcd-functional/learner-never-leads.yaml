@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: learner-never-leads
 description: Two of three voters crash. A learner receives entries, but may neither vote nor lead.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 3s, crash: [n1, n2], restart_after: 5s}
+  - {at: 3s, crash: [n1, n2], for: 5s}
 preconditions: [outages >= 1]
 expect:
   longest_outage: ">= 4900ms"

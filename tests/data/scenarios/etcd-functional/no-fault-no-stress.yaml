@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: no-fault-no-stress
 description: There are no faults and no load. The leader stays.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: no-fault-with-stress
 description: There is load but no fault. The first leader stays.
 duration: 10s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: panic-after-save
 description: Servers crash just after a write becomes durable, before they can acknowledge it.
 seed: 1  # all five crashes hit followers with a probability of about (2/3)^5, and then cause no outage
@@ -11,7 +12,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {when: {event: saved, nth: 40}, times: 5, crash: that node, restart_after: 500ms}
+  - {when: {event: saved, nth: 40}, times: 5, crash: that node, for: 500ms}
 preconditions: [outages >= 1]
 expect:
   same_term: 0

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: panic-at-snapshot
 description: Servers die while they write a snapshot.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {when: {event: saving, record: snapshot_taken, nth: 2}, times: 4, crash: that node, restart_after: 500ms}
+  - {when: {event: saving, record: snapshot_taken, nth: 2}, times: 4, crash: that node, for: 500ms}
 preconditions: [operations >= 100]
 expect:
   same_term: 0

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: panic-before-save
 description: Servers die just before what they write is durable.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {when: {event: saving, nth: 40}, times: 5, crash: that node, restart_after: 500ms}
+  - {when: {event: saving, nth: 40}, times: 5, crash: that node, for: 500ms}
 preconditions: [outages >= 1]
 expect:
   same_term: 0

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: pre-vote-split
 description: Two servers ask for pre-votes at the same moment; one is elected in the next round or the one after.
 duration: 20s

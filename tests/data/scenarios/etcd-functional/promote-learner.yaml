@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: promote-learner
 description: A learner is promoted, then two of the old voters die; its vote counts.
 duration: 20s
@@ -11,8 +12,8 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, members: {voters: n4}}
-  - {at: 6s, crash: n2, restart_after: 8s}
-  - {at: 9s, crash: leader, restart_after: 2s}
+  - {at: 6s, crash: n2, for: 8s}
+  - {at: 9s, crash: leader, for: 2s}
 preconditions: [outages >= 1]
 expect:
   # From 9 s to 11 s two of four voters are down.

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: random-delay-all
 description: All links are slow at random, up to more than a timeout.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: remove-follower
 description: A follower crashes permanently; it is removed, and a fourth server takes its place.
 duration: 20s
@@ -14,7 +15,7 @@ faults:
   - {at: 3s, members: {remove: n2}}
   - {at: 5s, members: {voters: n4}}
   # If n2 still counted, this would leave no majority. Without it, n1 and n4 are two of three members.
-  - {at: 8s, crash: n3, restart_after: 3s}
+  - {at: 8s, crash: n3, for: 3s}
 preconditions: [operations >= 100]
 expect:
   leader_changes: 0

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: remove-leader
 description: The leader is removed from the cluster. It steps down when the change is committed, and a new leader is elected.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: replace-member-joint
 description: One server is exchanged for another in a single step, by joint consensus.
 duration: 20s
@@ -12,7 +13,7 @@ faults:
   - {at: 0s, campaign: n1}
   - {at: 3s, members: {voters: n4, remove: n2}}
   - {at: 6s, crash: n2}
-  - {at: 8s, crash: n3, restart_after: 3s}
+  - {at: 8s, crash: n3, for: 3s}
 preconditions: [operations >= 100]
 expect:
   # n1 and n4 are a majority of the new members.

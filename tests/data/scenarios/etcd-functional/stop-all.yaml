@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: stop-all
 description: All servers are stopped and restarted.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 3s, stop: all, restart_after: 3s}
+  - {at: 3s, stop: all, for: 3s}
 preconditions: [leader_changes >= 1]
 expect:
   gaps.no_majority: ">= 2900ms"

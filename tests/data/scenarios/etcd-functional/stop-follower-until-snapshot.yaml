@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: stop-follower-until-snapshot
 description: A follower is down until the entries that it lacks are compacted. It catches up from a snapshot.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 30/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, stop: n2, restart_after: 8s}
+  - {at: 2s, stop: n2, for: 8s}
 preconditions: [operations >= 200]
 expect:
   leader_changes: 0

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: stop-follower
 description: A follower is stopped and restarted. Clients are unaffected.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 3s, stop: n2, restart_after: 3s}
+  - {at: 3s, stop: n2, for: 3s}
 preconditions: [leaderships >= 1]
 expect:
   leader_changes: 0

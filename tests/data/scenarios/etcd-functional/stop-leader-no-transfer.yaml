@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: stop-leader-no-transfer
 description: The leader is stopped without a leadership transfer. The others wait for their election timeouts.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 3s, stop: leader, restart_after: 3s}
+  - {at: 3s, stop: leader, for: 3s}
 preconditions: [leader_changes >= 1]
 expect:
   # Nobody campaigns before 900 ms, a timeout less a heartbeat; two timeouts of a second, and more if votes are split.

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: stop-leader-until-snapshot
 description: The leader is stopped until the entries that it lacks are compacted. It catches up from a snapshot.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 30/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 2s, stop: leader, restart_after: 8s}
+  - {at: 2s, stop: leader, for: 8s}
 preconditions: [leader_changes >= 1, operations >= 200]
 expect:
   same_term: 0

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: stop-quorum
 description: A majority is stopped. The cluster is unavailable until it restarts.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 3s, stop: majority, restart_after: 4s}
+  - {at: 3s, stop: majority, for: 4s}
 preconditions: [outages >= 1]
 expect:
   # There is no majority for 4 s, minus up to 1 s in which a stopping leader waits for its transfer.

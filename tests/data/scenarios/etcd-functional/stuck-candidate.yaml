@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: stuck-candidate
 description: An isolated server rejoins with a higher term. The others' replies bring it back in, at the cost of one election.
 duration: 36s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: transfer-after-snapshot
 description: Leadership is transferred to a server that needs a snapshot. A command that comes too early is abandoned, and a later one succeeds.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: transfer-to-nobody
 description: Leadership is transferred to the leader itself, and then to a server that is down. The leader stays.
 duration: 20s
@@ -11,7 +12,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, transfer: leader, to: n1}
-  - {at: 3s, crash: n2, restart_after: 5s}
+  - {at: 3s, crash: n2, for: 5s}
   - {at: 4s, transfer: leader, to: n2}
 preconditions: [leaderships >= 1]
 expect:

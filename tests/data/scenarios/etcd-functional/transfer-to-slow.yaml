@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: transfer-to-slow
 description: Leadership is transferred to a lagging server, which is brought up to date first.
 duration: 20s

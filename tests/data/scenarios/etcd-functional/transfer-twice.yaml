@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: transfer-twice
 description: A second transfer command replaces a first one that could not complete.
 duration: 20s
@@ -10,7 +11,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 0s, campaign: n1}
-  - {at: 3s, crash: n2, restart_after: 5s}
+  - {at: 3s, crash: n2, for: 5s}
   - {at: 4s, transfer: leader, to: n2}
   - {at: 4500ms, transfer: leader, to: n3}
 preconditions: [leader_changes >= 1]

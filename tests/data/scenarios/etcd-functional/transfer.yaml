@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: transfer
 description: Leadership is transferred to a chosen server in one round trip.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-cut-off-acknowledges-nothing
 description: etcd's leader is partitioned together with a client that keeps writing to it. No further write is acknowledged.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-holder-and-etcd-leader-crash
 description: The leading client and etcd's leader crash together. The new etcd leader resets every lease to its full TTL.
 duration: 35s

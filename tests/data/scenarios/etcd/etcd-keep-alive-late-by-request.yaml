@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-keep-alive-late-by-request
 description: A keep-alive reply is delayed, and the leader is then partitioned. Its session is timed from the request, with no polling loop, and ends in time.
 duration: 25s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-keep-alive-late
 description: A keep-alive reply is delayed, and the leader is then partitioned. It times its lease from the reply, but etcd times it from the request.
 duration: 25s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-leader-cut-off
 description: etcd's leader and the leading client are partitioned from the rest. The other clients continue with the other members.
 duration: 45s

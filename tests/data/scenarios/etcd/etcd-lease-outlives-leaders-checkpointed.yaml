@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-lease-outlives-leaders-checkpointed
 description: etcd changes its leader faster than the TTL, but checkpoints the remaining TTLs every 2 s. A crashed client's lease eventually expires.
 duration: 150s

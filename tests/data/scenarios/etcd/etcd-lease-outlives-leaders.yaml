@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-lease-outlives-leaders
 description: Every new etcd leader resets all leases to their full TTL. While leaders change faster than that, a crashed client's lock is never released.
 duration: 150s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-lock-fenced
 description: Jepsen's etcd lock test, with the create revision as a fencing token. The store rejects stale writes, as a guarded transaction would.
 duration: 45s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-lock-unfenced
 description: Jepsen's etcd lock test, with a TTL of 2 s and pauses of 5 s. The holder resumes and completes a stale write.
 duration: 45s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-naive-blind-put-start
 description: An election from a tutorial, where a node that finds no leader puts its name unguarded. All nodes that check at the same time lead.
 duration: 10s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-observe
 description: Contenders that call Observe learn of the next leader at once. Those that only call Campaign never do.
 duration: 30s

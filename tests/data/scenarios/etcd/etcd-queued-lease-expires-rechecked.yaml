@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-queued-lease-expires-rechecked
 description: A candidate's lease expires while it waits. It rechecks its own key, as Mutex.Lock does and Election.Campaign does not, and so does not lead.
 duration: 20s

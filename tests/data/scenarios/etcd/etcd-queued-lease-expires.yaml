@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: etcd-queued-lease-expires
 description: A candidate's lease expires while it waits. When the leader resigns it wins anyway, and so does the next in the queue.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: api-hangs-60s
 description: The Kubernetes API server hangs for a minute. The leader stops in time, and there is no leader until one lease after the server recovers.
 duration: 120s

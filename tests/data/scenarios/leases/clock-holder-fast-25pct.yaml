@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: clock-holder-fast-25pct
 description: The lease holder's clock runs 25% fast. It stops early, which costs availability but is safe.
 duration: 18s

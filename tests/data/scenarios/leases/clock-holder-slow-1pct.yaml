@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: clock-holder-slow-1pct
 description: The lease holder's clock runs 1% slow, which is within the drift margin. When isolated, it stops in time.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: clock-holder-slow-25pct
 description: The lease holder's clock runs 25% slow. It acts for more than a second after its lease has expired.
 duration: 18s

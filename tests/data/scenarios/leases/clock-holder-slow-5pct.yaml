@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: clock-holder-slow-5pct
 description: The lease holder's clock runs 5% slow, beyond the drift margin of 1%. The result is split brain.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: clock-server-fast-1pct
 description: The lock server's clock runs 1% fast, which is within the holder's drift margin.
 duration: 18s

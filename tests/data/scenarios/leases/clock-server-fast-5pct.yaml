@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: clock-server-fast-5pct
 description: The lock server's clock runs 5% fast. It grants the lease again while the old holder still relies on it.
 duration: 18s

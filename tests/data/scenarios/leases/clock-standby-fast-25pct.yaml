@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: clock-standby-fast-25pct
 description: The standbys' clocks run 25% fast. They only poll more often, because the lock server decides when a lease expires.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: config-updates-crash
 description: The configuration publisher crashes. Subscribers keep the old configuration until a new publisher is elected.
 duration: 16s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: config-updates-partition
 description: The configuration publisher is partitioned from the lock server but not from its subscribers, which are barely affected.
 duration: 16s

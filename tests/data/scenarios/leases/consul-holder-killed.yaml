@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: consul-holder-killed
 description: The active node of Vault on Consul is killed. Its machine and the Consul agent on it stay up.
 duration: 80s

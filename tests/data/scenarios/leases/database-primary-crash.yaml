@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: database-primary-crash
 description: The database primary crashes. Clients wait for the next one, and no update is lost.
 duration: 16s

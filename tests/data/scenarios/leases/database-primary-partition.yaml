@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: database-primary-partition
 description: The database primary is partitioned from the lock server but not from its store. It stops before its successor starts.
 duration: 16s

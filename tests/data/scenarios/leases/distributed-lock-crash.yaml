@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: distributed-lock-crash
 description: The lock holder crashes in its critical section. A waiter enters when the lease expires.
 duration: 16s

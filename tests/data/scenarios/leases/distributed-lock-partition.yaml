@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: distributed-lock-partition
 description: The lock holder is partitioned from the lock server. It leaves the critical section before a waiter enters.
 duration: 16s

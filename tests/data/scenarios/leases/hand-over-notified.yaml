@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: hand-over-notified
 description: Five contenders take turns in a critical section. The server notifies a waiter when the lock is released.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: hand-over-polled
 description: Five contenders take turns in a critical section. Waiters poll to learn that the lock was released.
 duration: 30s

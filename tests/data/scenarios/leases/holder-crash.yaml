@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: holder-crash
 description: The lease holder crashes. There is no new leader until the lease expires on the server.
 duration: 30s
@@ -7,7 +8,7 @@ protocol: {name: lock-server, ttl: 3s, poll_interval: 200ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: job-scheduler, interval: 500ms, late_after: 100ms, fenced: true}
 faults:
-  - {at: 10s, crash: leader, restart_after: 10s}
+  - {at: 10s, crash: leader, for: 10s}
 preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s

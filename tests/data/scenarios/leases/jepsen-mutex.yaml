@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: jepsen-mutex
 description: Jepsen's mutex test. With pauses of 5 s and a TTL of 2 s, two holders are in the critical section at once.
 duration: 60s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: jepsen-set-guarded
 description: Jepsen's set test under a lock, with each write guarded by the lock's version. No update is lost.
 duration: 60s

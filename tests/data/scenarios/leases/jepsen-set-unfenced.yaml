@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: jepsen-set-unfenced
 description: Jepsen's set test under a lock, with the set in memory. A holder that resumes from a pause overwrites what others added.
 duration: 60s

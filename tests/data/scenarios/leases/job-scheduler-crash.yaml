@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: job-scheduler-crash
 description: The job scheduler crashes. Its successor starts the overdue jobs late, and no job runs twice.
 duration: 16s

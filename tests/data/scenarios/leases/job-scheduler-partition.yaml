@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: job-scheduler-partition
 description: The job scheduler is partitioned from the lock server. It works until its lease expires, so the handover is almost seamless.
 duration: 16s

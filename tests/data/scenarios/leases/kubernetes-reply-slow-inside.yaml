@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: kubernetes-reply-slow-inside
 description: The API server's replies take 400 ms. The leader times its lease from the reply, and still stops before a standby takes over.
 duration: 32s

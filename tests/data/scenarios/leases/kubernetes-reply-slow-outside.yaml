@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: kubernetes-reply-slow-outside
 description: The API server's replies take 2.9 s, more than the margin between lease duration and renew deadline. The result is split brain.
 duration: 32s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: kubernetes-standby-fast-100pct
 description: Kubernetes documents a tolerated clock rate ratio of about 1.5. A ratio of 2 causes split brain however the polls are timed.
 duration: 60s

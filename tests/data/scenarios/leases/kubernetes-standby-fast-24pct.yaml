@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: kubernetes-standby-fast-24pct
 description: In Kubernetes, the standby's clock decides when a lease expires. At 24% fast, the standby still waits until the leader has stopped.
 duration: 60s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: ntp-step-16s-wall
 description: NTP steps the clocks by 16 s, and Kubernetes is made to use wall clocks. A standby takes over while the leader is still acting.
 duration: 60s

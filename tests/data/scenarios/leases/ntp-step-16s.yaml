@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: ntp-step-16s
 description: NTP steps the standbys forward and the leader back by 16 s. Kubernetes uses monotonic clocks and is unaffected.
 duration: 60s

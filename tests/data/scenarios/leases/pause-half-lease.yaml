@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: pause-half-lease
 description: The lease holder is paused for half a lease, just after its leadership check. The lease outlasts the pause.
 duration: 30s

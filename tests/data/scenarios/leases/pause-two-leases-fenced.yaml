@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: pause-two-leases-fenced
 description: The lease holder is paused for two leases just before it writes. The store checks fencing tokens and rejects the stale write.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: pause-two-leases-unfenced
 description: The lease holder is paused for two leases between its leadership check and its write. The store accepts the stale write.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: pause-within-bound
 description: The holder shortens its lease by a pause bound, and all pauses stay within that bound. There is no split brain.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: rate-limiter-crash
 description: The rate limiter crashes in the middle of a window. Its successor continues from the same count.
 duration: 16s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: rate-limiter-partition
 description: The rate limiter is partitioned from the lock server. Two limiters are never active at once.
 duration: 16s

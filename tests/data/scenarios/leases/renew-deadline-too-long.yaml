@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: renew-deadline-too-long
 description: The renew deadline is longer than the lease, so a successor is elected while the leader is still trying to renew.
 duration: 60s

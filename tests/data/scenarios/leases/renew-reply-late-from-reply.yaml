@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: renew-reply-late-from-reply
 description: The holder times its lease from a delayed reply and is then isolated. It keeps acting after the lease has expired on the server.
 duration: 20s

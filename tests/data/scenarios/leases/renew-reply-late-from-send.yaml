@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: renew-reply-late-from-send
 description: Renewal replies are delayed, but the holder times its lease from the request. There is no split brain.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: row-database-time
 description: The standbys' clocks are 10 s ahead, but the database checks expiry with its own clock. The leader is unaffected.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: row-select-then-update
 description: Contenders read the row and overwrite it if it is free. Two that read it concurrently both acquire the lease.
 duration: 30s
@@ -8,7 +9,7 @@ protocol:
 network: {latency: {uniform: [10ms, 20ms]}}
 workload: {name: external-store, rate: 20/s}
 faults:
-  - {every: 4s, until: 25s, crash: leader, restart_after: 1s}
+  - {every: 4s, until: 25s, crash: leader, for: 1s}
 preconditions: [leader_changes >= 2]
 expect:
   # Both wrote the same next term, so they cannot be distinguished.

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: same-identity
 description: Two pods share an identity and call IsLeader(), which only compares identities. Both act as leader.
 duration: 60s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: server-crash-durable
 description: The lock server crashes and recovers its lock table from disk. The holder keeps its lock.
 duration: 20s
@@ -7,8 +8,8 @@ protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s}
 faults:
-  - {at: 8s, crash: s1, restart_after: 500ms}
-  - {at: 14s, crash: s1, restart_after: 500ms}
+  - {at: 8s, crash: s1, for: 500ms}
+  - {at: 14s, crash: s1, for: 500ms}
 preconditions: [accepted_writes >= 100]
 expect:
   violations.assumptions_broken: 0

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: server-crash-forgetful
 description: The lock server restarts with an empty lock table and grants the lock at once, while the old holder is still acting.
 duration: 20s
@@ -7,7 +8,7 @@ protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms, durable: nothing, r
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, fenced: true}
 faults:
-  - {every: 3s, first: 4s, until: 18s, crash: s1, restart_after: 50ms}
+  - {every: 3s, first: 4s, until: 18s, crash: s1, for: 50ms}
 preconditions: [leaderships >= 2]
 expect:
   # This breaks Gray and Cheriton's rule that a server that lost its state must wait out the longest lease.

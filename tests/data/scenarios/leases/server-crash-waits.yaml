@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: server-crash-waits
 description: The lock server restarts with an empty lock table, but waits out the longest lease before it grants a lock.
 duration: 20s
@@ -7,7 +8,7 @@ protocol: {name: lock-server, ttl: 3s, poll_interval: 100ms, durable: token}
 network: {latency: {uniform: [1ms, 5ms]}}
 workload: {name: external-store, rate: 20/s, fenced: true}
 faults:
-  - {at: 8s, crash: s1, restart_after: 50ms}
+  - {at: 8s, crash: s1, for: 50ms}
 preconditions: [leader_changes >= 1]
 expect:
   violations.assumptions_broken: 0

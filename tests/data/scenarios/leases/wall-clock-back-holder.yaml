@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: wall-clock-back-holder
 description: The holder times its lease on a wall clock, which is set back by 4 s. It acts for that much too long.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: wall-clock-back-monotonic
 description: The holder's wall clock is set back by 4 s, but it times its lease on a monotonic clock and stops in time.
 duration: 20s

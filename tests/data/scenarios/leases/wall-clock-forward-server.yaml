@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: wall-clock-forward-server
 description: The lock server times leases on its wall clock, which jumps forward by one lease. It grants the lock again at once.
 duration: 20s

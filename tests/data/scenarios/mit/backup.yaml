@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: backup
 description: Successive minorities accept commands that are never committed. The logs still converge (TestBackup).
 duration: 12s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: basic-agree
 description: Three servers agree on client commands, within the lab's message budget (TestBasicAgree, TestConcurrentStarts, TestCount).
 duration: 5s

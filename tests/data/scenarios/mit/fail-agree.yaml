@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: fail-agree
 description: A follower that was isolated catches up with what was committed meanwhile (TestFailAgree).
 duration: 9s

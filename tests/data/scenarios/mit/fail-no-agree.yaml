@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: fail-no-agree
 description: Three of five are isolated; the leader takes commands that it cannot commit, and they are not lost silently (TestFailNoAgree).
 duration: 9s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: figure-8-unreliable
 description: Figure 8 with messages lost, delayed and heavily reordered, and with leaders isolated instead of killed (TestFigure8Unreliable).
 duration: 22s

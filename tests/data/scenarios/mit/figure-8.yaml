@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: figure-8
 description: Leaders die right after they took a command, and servers come back in time for a quorum (TestFigure8).
 duration: 18s
@@ -9,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
   # Raft Figure 8: an entry from an earlier term must not be committed by counting replicas.
-  - {when: {event: leader_elected}, delay: 0ms, jitter: 150ms, times: 40, crash: that node, restart_after: 1200ms}
+  - {when: {event: leader_elected}, delay: 0ms, jitter: 150ms, times: 40, crash: that node, for: 1200ms}
 preconditions: [leader_changes >= 7]
 expect:
   same_term: 0

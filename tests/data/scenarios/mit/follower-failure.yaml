@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: follower-failure
 description: A follower is isolated, then the other one; without a majority nothing is committed (TestFollowerFailure).
 duration: 12s

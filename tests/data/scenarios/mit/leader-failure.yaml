@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: leader-failure
 description: The leader is isolated, then the next one; without a majority nothing is committed (TestLeaderFailure).
 duration: 14s

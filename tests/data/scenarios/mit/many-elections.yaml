@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: many-elections
 description: Of seven servers up to three are isolated, nine times (TestManyElections).
 duration: 15s

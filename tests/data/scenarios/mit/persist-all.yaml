@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: persist-all
 description: All servers are killed and restarted; what was committed is still there (TestPersist1).
 duration: 12s
@@ -8,9 +9,9 @@ network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
-  - {at: 2s, crash: all, restart_after: 300ms}
-  - {at: 4s, crash: leader, restart_after: 300ms}
-  - {at: 6s, crash: a follower, restart_after: 300ms}
+  - {at: 2s, crash: all, for: 300ms}
+  - {at: 4s, crash: leader, for: 300ms}
+  - {at: 6s, crash: a follower, for: 300ms}
 preconditions: [leader_changes >= 2]
 expect:
   same_term: 0

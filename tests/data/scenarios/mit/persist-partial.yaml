@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: persist-partial
 description: Of five servers two are down at any time, in turn, and leaders restart (TestPersist2, TestPersist3).
 duration: 13s
@@ -8,7 +9,7 @@ network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
-  - {every: 2s, first: 1s, until: 8s, crash: minority with the leader, restart_after: 1500ms}
+  - {every: 2s, first: 1s, until: 8s, crash: minority with the leader, for: 1500ms}
 preconditions: [leader_changes >= 2]
 expect:
   # Three of five are always there.

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: quiet-election
 description: Three servers run without faults. One is elected and stays (TestInitialElection).
 duration: 4s

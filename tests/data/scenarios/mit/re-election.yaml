@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: re-election
 description: The leader is isolated and comes back; then the two others are isolated, and come back (TestReElection).
 duration: 11s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: rejoin
 description: A leader that was isolated with commands of its own comes back, while the next one is isolated (TestRejoin).
 duration: 11s

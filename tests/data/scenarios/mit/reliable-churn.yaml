@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: reliable-churn
 description: Servers are isolated, die and come back all the time, while three clients write (ReliableChurn).
 duration: 17s
@@ -9,7 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 20/s, clients: 3}
 faults:
   - {every: 700ms, jitter: 300ms, until: 10s, isolate: a server, for: 700ms}
-  - {rate: 40/min, until: 10s, crash: a server, restart_after: 600ms}
+  - {rate: 40/min, until: 10s, crash: a server, for: 600ms}
 preconditions: [leader_changes >= 1]
 expect:
   # The invariants and the clients' sessions check that acknowledged writes survive.

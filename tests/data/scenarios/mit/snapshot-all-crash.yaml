@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: snapshot-all-crash
 description: All servers die again and again, with snapshots on their disks (TestSnapshotAllCrash, TestSnapshotInit).
 duration: 13s
@@ -8,7 +9,7 @@ network: {latency: {uniform: [100us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
-  - {every: 2s, first: 1s, until: 8s, crash: all, restart_after: 200ms}
+  - {every: 2s, first: 1s, until: 8s, crash: all, for: 200ms}
 preconditions: [leader_changes >= 3]
 expect:
   same_term: 0

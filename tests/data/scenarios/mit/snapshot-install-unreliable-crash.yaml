@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: snapshot-install-unreliable-crash
 description: A follower catches up from snapshots, with crashes and with lost and delayed messages (TestSnapshotInstallUnCrash).
 duration: 14s
@@ -9,7 +10,7 @@ network: {latency: {uniform: [0ms, 26ms]}, loss: 10%}
 disk: {fsync: {lognormal: {median: 1ms, p99: 8ms}}}
 workload: {name: database-primary, rate: 40/s}
 faults:
-  - {every: 3s, first: 1s, until: 8s, crash: a follower, restart_after: 1500ms}
+  - {every: 3s, first: 1s, until: 8s, crash: a follower, for: 1500ms}
 preconditions: [operations >= 100]
 expect:
   same_term: 0

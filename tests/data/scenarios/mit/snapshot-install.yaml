@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: snapshot-install
 description: A follower that was isolated lacks entries that are compacted already; it gets a snapshot (TestSnapshotInstall).
 duration: 13s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: unreliable-agree
 description: A tenth of all messages is lost and the rest are late; the servers still agree (TestUnreliableAgree).
 duration: 12s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: joint-replacement
 description: Three servers are replaced by three others in one joint-consensus change. The old ones are then shut down.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: leadership-transfer
 description: An admin command transfers leadership every 5 s. Each transfer costs a few round trips instead of an election timeout.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: learners-first
 description: Two servers join as learners and are promoted to voters once they have caught up. Then a voter is removed.
 duration: 20s
@@ -10,7 +11,7 @@ faults:
   - {at: 5s, members: {learners: [n4, n5]}}
   - {at: 8s, members: {voters: [n4, n5]}}
   - {at: 12s, members: {remove: a follower}}
-  - {at: 15s, crash: a follower, restart_after: 3s}
+  - {at: 15s, crash: a follower, for: 3s}
 preconditions: [operations.ok >= 500]
 expect:
   # None of these changes affects the leader.

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: removed-server-returns
 description: A server is removed while it is isolated. Unaware of that, it campaigns when it reconnects, and the others ignore it.
 duration: 20s

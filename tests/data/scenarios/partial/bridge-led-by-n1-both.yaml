@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: bridge-led-by-n1-both
 description: Two halves are connected only through n3, and the leader is in one half. With pre-vote and CheckQuorum it stays.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: bridge-led-by-n1
 description: Two halves are connected only through n3. In plain Raft, the half without the leader deposes it repeatedly.
 duration: 18s

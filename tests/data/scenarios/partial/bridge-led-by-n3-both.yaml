@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: bridge-led-by-n3-both
 description: Two halves are connected only through n3, which is the leader. With pre-vote and CheckQuorum it stays.
 duration: 18s

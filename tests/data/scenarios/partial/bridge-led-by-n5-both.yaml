@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: bridge-led-by-n5-both
 description: Two halves are connected only through n3, and n5 leads from one half. With pre-vote and CheckQuorum it stays.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: chain-both
 description: In a cluster of three, the link between the leader and one follower fails. With pre-vote and CheckQuorum the leader stays.
 duration: 27s

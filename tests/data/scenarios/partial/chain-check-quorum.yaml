@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: chain-check-quorum
 description: In a cluster of three, the link between the leader and one follower fails. With CheckQuorum the follower is ignored, but its term grows and deposes the leader after the heal.
 duration: 27s

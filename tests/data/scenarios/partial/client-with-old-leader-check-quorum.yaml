@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: client-with-old-leader-check-quorum
 description: The leader and all clients are partitioned from the other servers. CheckQuorum makes it step down, so leaders overlap only briefly.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: client-with-old-leader
 description: The leader and all clients are partitioned from the other servers. No write is acknowledged until the partition heals.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: constrained-check-quorum
 description: The only server that reaches a quorum has an outdated log. CheckQuorum makes the old leader step down, but no successor can be elected.
 duration: 27s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: constrained-plain
 description: The only server that reaches a quorum has an outdated log. It cannot be elected, so the cluster is unavailable until the partition heals.
 duration: 27s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: constrained-pre-vote
 description: The only server that reaches a quorum has an outdated log. Pre-vote does not help, and no leader is elected until the partition heals.
 duration: 27s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: deaf-follower-check-quorum
 description: A follower can send but not receive. With CheckQuorum the others keep their leader and ignore its vote requests.
 duration: 18s

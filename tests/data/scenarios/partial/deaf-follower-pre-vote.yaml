@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: deaf-follower-pre-vote
 description: A follower can send but not receive. It gets no replies to its pre-votes, so it never disrupts the leader.
 duration: 18s

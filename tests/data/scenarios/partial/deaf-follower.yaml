@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: deaf-follower
 description: A follower can send but not receive. Its rising term deposes one leader after another.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: deaf-leader-check-quorum
 description: The leader can send but not receive. CheckQuorum makes it step down.
 duration: 18s

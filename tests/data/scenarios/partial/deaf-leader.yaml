@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: deaf-leader
 description: The leader can send but not receive. Its heartbeats prevent the followers from replacing it.
 duration: 18s

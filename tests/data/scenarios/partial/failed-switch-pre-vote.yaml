@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: failed-switch-pre-vote
 description: A switch stops forwarding between the leader and one of two followers. With pre-vote the leader stays.
 duration: 75s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: failed-switch
 description: A switch stops forwarding between the leader and one of two followers (Cloudflare, 2020); the leader is deposed.
 duration: 75s

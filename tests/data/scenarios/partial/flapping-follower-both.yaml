@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: flapping-follower-both
 description: The link between the leader and a follower flaps. With pre-vote and CheckQuorum the leader stays.
 duration: 18s

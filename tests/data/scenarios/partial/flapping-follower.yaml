@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: flapping-follower
 description: The link between the leader and a follower flaps. Leaders are deposed until one is elected that does not use the link.
 duration: 18s

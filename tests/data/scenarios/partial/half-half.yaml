@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: half-half
 description: Four servers are partitioned into two pairs. Neither pair can elect a leader, and nothing is committed twice.
 duration: 18s

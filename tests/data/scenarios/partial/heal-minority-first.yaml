@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: heal-minority-first
 description: The cluster is partitioned into minorities. Some links heal first and the rest later, and the logs converge.
 duration: 18s

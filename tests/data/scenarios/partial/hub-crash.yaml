@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: hub-crash
 description: All servers reach only one hub, which becomes the leader and then crashes. There is no quorum until the links heal.
 duration: 18s
@@ -10,7 +11,7 @@ workload: {name: database-primary, rate: 50/s}
 faults:
   - {at: 0s, campaign: n1}
   - {at: 2s, partition: [[n1], [n3], [n4], [n5]], for: 11s}
-  - {at: 6s, crash: n2, restart_after: 7s}
+  - {at: 6s, crash: n2, for: 7s}
 preconditions: [leader_changes >= 1, outages >= 1]
 expect:
   # For the 7 s from the crash to the heal, no two servers are connected.

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: kubernetes-api-cut-off
 description: A Kubernetes leader is partitioned from the API server. Its renewals fail, and it stops within 12 s, before a standby may take over.
 duration: 90s

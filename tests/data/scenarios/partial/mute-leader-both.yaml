@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: mute-leader-both
 description: The leader can receive but not send. Pre-vote and CheckQuorum do not prevent its replacement, since its heartbeats have stopped.
 duration: 18s

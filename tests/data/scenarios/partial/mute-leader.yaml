@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: mute-leader
 description: The leader can receive but not send. It is replaced, and learns of that at once.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: one-leaf-check-quorum
 description: One of five servers is down, and the leader reaches only one follower. CheckQuorum makes the leader step down.
 duration: 27s

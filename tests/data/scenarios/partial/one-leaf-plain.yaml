@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: one-leaf-plain
 description: One of five servers is down, and the leader reaches only one follower. The others elect a new leader, although the old one can disrupt their elections.
 duration: 27s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: one-leaf-pre-vote
 description: One of five servers is down, and the leader reaches only one follower. That follower rejects pre-votes, so no leader is elected until the partition heals.
 duration: 27s

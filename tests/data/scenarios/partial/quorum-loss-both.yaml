@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: quorum-loss-both
 description: All servers, including the leader, reach only the follower n2. With pre-vote and CheckQuorum the leader steps down, and n2 can then be elected.
 duration: 27s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: quorum-loss-check-quorum
 description: All servers, including the leader, reach only the follower n2. CheckQuorum makes the leader step down, and n2 is elected.
 duration: 27s

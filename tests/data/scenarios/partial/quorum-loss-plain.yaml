@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: quorum-loss-plain
 description: All servers, including the leader, reach only the follower n2. In plain Raft a timeout deposes the leader, and n2 is eventually elected.
 duration: 27s

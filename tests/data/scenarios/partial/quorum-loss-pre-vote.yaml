@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: quorum-loss-pre-vote
 description: All servers, including the leader, reach only the follower n2. It rejects pre-votes and never campaigns, so the cluster is unavailable until the partition heals.
 duration: 27s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: ring-both
 description: Every server reaches a majority, but no two reach the same one. With pre-vote and CheckQuorum the leader stays.
 duration: 18s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: two-leaves-check-quorum
 description: Two servers each reach a different member of a clique of three, and one of them cannot reach the leader. With CheckQuorum the leader is deposed only after the heal.
 duration: 27s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: patroni-dcs-outage-failsafe
 description: etcd hangs for 25 s. With failsafe_mode, the primary asks the other members and keeps running.
 duration: 90s

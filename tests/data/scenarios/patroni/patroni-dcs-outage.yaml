@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: patroni-dcs-outage
 description: etcd hangs for 25 s, and Patroni demotes a healthy primary.
 duration: 90s

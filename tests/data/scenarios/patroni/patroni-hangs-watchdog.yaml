@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: patroni-hangs-watchdog
 description: Patroni hangs on the primary. The watchdog resets the machine before the lock expires.
 duration: 100s

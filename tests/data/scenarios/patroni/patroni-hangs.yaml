@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: patroni-hangs
 description: Patroni hangs on the primary, whose PostgreSQL keeps running. Without a watchdog there are two primaries.
 duration: 100s

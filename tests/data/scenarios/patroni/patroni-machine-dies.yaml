@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: patroni-machine-dies
 description: How long a failover takes when the primary's machine dies.
 duration: 90s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: patroni-partition-synchronous
 description: The same partition with synchronous_mode. The old primary confirms nothing, so nothing is lost.
 duration: 100s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: cut-off-leader-lease
 description: A partitioned leader answers reads until its lease expires. No new leader is elected before then.
 duration: 12s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: cut-off-leader-log
 description: A partitioned leader answers no reads, because each read is a log entry that must reach a majority.
 duration: 12s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: preferred-but-hopeless
 description: A server is isolated while it is removed and added again, and campaigns in an outdated configuration. The only server that can win has a lower priority, and must still be elected.
 duration: 30s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-session-capped
 description: >-
   Clients ask for a session of 90 s, but the servers grant only 20 ticks, which is 40 s. A pause of 60 s therefore ends the leader's session.

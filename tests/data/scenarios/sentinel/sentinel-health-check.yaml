@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: sentinel-health-check
 description: A client that asks the sentinels for the master loses fewer writes, but only from the moment that it reaches them.
 duration: 35s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: sentinel-master-dies
 description: The machine of the master dies, together with its sentinel. The other two sentinels promote a replica.
 duration: 20s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: sentinel-min-replicas
 description: In the same partition, min-replicas-to-write bounds the loss of writes but does not prevent it.
 duration: 35s

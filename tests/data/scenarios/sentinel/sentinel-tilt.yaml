@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: sentinel-tilt
 description: The sentinels are paused for 3 s shortly before the master dies. They enter TILT mode, and do nothing for 30 s.
 duration: 45s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: answer-clock-drift
 description: The classic answer to clock drift is a lease with synchronised clocks. A clock that exceeds the drift bound causes split brain.
 duration: 90s

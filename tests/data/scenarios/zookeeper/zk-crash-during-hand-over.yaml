@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-crash-during-hand-over
 description: The ensemble's leader crashes before a dead client's session expires. Its successor resets every session to the full timeout.
 duration: 40s
@@ -7,9 +8,9 @@ protocol: {name: zookeeper, session_timeout: 4s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
-  - {at: 12s, crash: leader, restart_after: 25s}
+  - {at: 12s, crash: leader, for: 25s}
   # The session lasts for at least 2.6 s after the client's crash.
-  - {at: 14s, crash: service leader, restart_after: 5s}
+  - {at: 14s, crash: service leader, for: 5s}
 preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s

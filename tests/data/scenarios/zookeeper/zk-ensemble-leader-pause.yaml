@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-ensemble-leader-pause
 description: The ensemble's leader is paused, and followers wait syncLimit ticks. It resumes believing that it leads, but commits nothing.
 duration: 50s

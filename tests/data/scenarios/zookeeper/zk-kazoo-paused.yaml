@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-kazoo-paused
 description: The leader of a kazoo election is paused for longer than its session. Nothing interrupts its function when it resumes.
 duration: 40s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-long-session
 description: The session is longer than a server takes to detect a partition, so stopping on Disconnected is safe.
 duration: 90s
@@ -10,7 +11,7 @@ faults:
   # n1 is the first candidate and reaches only s1. s3 has the highest server id, so it leads the ensemble.
   - {at: 0s, cut: {from: n1, to: [s2, s3]}}
   - {at: 0s, cut: {from: [n2, n3], to: s1}}
-  - {at: 0s, crash: [n2, n3], restart_after: 22s}
+  - {at: 0s, crash: [n2, n3], for: 22s}
   - {at: 30s, cut: {from: s1, to: [s2, s3]}, for: 50s}
   - {at: 30s, cut: {from: [s2, s3], to: s1}, for: 50s}
 preconditions: [leader_changes >= 1]

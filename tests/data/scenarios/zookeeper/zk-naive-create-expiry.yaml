@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-naive-create-expiry
 description: An election from tutorials, with a leader that is only paused. Its session expires and both watchers take over, which makes three leaders.
 duration: 40s

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-predecessor-gap
 description: Predecessors crash while their successors are setting watches. A client must not wait for a znode that is already gone.
 duration: 60s
@@ -12,8 +13,8 @@ network:
     - {from: contenders, to: servers, latency: 550ms}
     - {from: servers, to: contenders, latency: 550ms}
 faults:
-  - {at: 20s, crash: a follower, restart_after: 30s}
-  - {at: 22s, crash: leader, restart_after: 30s}
+  - {at: 20s, crash: a follower, for: 30s}
+  - {at: 22s, crash: leader, for: 30s}
 preconditions: [leader_changes >= 1]
 expect:
   stale_leader_time: 0s

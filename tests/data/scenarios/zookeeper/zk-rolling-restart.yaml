@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-rolling-restart
 description: The servers are restarted one at a time. Sessions move between servers, and the leading client stays the same.
 duration: 60s
@@ -7,9 +8,9 @@ protocol: {name: zookeeper, session_timeout: 10s}
 network: {latency: {uniform: [200us, 1ms]}}
 disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 faults:
-  - {at: 15s, crash: s1, restart_after: 2s}
-  - {at: 27s, crash: s2, restart_after: 2s}
-  - {at: 39s, crash: s3, restart_after: 2s}
+  - {at: 15s, crash: s1, for: 2s}
+  - {at: 27s, crash: s2, for: 2s}
+  - {at: 39s, crash: s3, for: 2s}
 # The leader is occasionally Disconnected, and continues in the same term when it reconnects.
 preconditions: [leaderships >= 2]
 expect:

@@ -1,5 +1,6 @@
 # yaml-language-server: $schema=../../../../scenarios/scenario.schema.json
-schema: 2
+schema: 3
+warm_up: 0s
 name: zk-session-expiry-while-paused
 description: The leading client is paused for longer than its session. It resumes as a leader, and only fencing stops its writes.
 duration: 40s

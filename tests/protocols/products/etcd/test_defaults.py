@@ -68,7 +68,7 @@ def test_values_that_are_raised_have_a_notice() -> None:
 
 def test_a_contender_uses_no_lease_id_again_after_its_machine_has_booted() -> None:
     """Its clock starts again, and its first lease has expired by then."""
-    faults = [{"at": "2s", "power_off": "leader", "restart_after": "8s"}]
+    faults = [{"at": "2s", "power_off": "leader", "for": "8s"}]
 
     result = leadersim.run({"duration": "15s", "protocol": {"name": "etcd", "ttl": "3s"}, "faults": faults})
 

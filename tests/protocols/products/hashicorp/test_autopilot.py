@@ -45,11 +45,11 @@ def simulated(experiment: Experiment, seed: int) -> dict[str, float | None]:
     """Return the seconds until each event, as the tool defines them."""
     down_s = 40 + 30 * seed // SEEDS
     faults = {
-        "restart": [at(FAULT_S, crash="a follower", restart_after=f"{down_s}s")],
+        "restart": [at(FAULT_S, crash="a follower", **{"for": f"{down_s}s"})],
         "pause": [at(FAULT_S, pause="a follower", **{"for": f"{down_s}s"})],
         "partition": [at(FAULT_S, isolate="a follower", **{"for": f"{down_s}s"})],
         "link": [at(FAULT_S, partition=[["leader"], ["a follower"]])],
-        "two_stops": [at(FAULT_S, stop="a follower", restart_after="40s"), at(FAULT_S + 30, stop="leader")],
+        "two_stops": [at(FAULT_S, stop="a follower", **{"for": "40s"}), at(FAULT_S + 30, stop="leader")],
         "one_by_one": [at(FAULT_S + 20 * count, crash=f"n{count + 2}") for count in range(4)],
         "stop_leader": [at(FAULT_S, stop="leader")],
     }[experiment.name]
@@ -101,7 +101,7 @@ def test_the_model_agrees_with_real_consul(experiment: Experiment) -> None:
 
 
 def test_a_removed_follower_cannot_help_to_replace_the_leader() -> None:
-    faults = at(FAULT_S, stop="a follower", restart_after="40s"), at(FAULT_S + 30, stop="leader")
+    faults = at(FAULT_S, stop="a follower", **{"for": "40s"}), at(FAULT_S + 30, stop="leader")
 
     def is_replaced(**settings: Any) -> bool:
         return any(type(record) is BecameLeader for record in records_of(*faults, seconds=100, **settings))
@@ -113,7 +113,7 @@ def test_a_removed_follower_cannot_help_to_replace_the_leader() -> None:
 
 
 def test_a_server_that_returns_has_no_vote_at_first() -> None:
-    records = records_of(at(FAULT_S, crash="a follower", restart_after="40s"), seconds=100)
+    records = records_of(at(FAULT_S, crash="a follower", **{"for": "40s"}), seconds=100)
     removed, added, promoted = (record for record in records if type(record) is MembersChanged)
 
     assert [(len(each.voters), len(each.learners)) for each in (removed, added, promoted)] == [
@@ -150,7 +150,7 @@ def test_a_server_that_can_only_send_has_failed() -> None:
 def test_nomad_suspects_a_server_for_30_seconds() -> None:
     """It gossips with the timers of a WAN."""
     for down_s, expected in ((25, []), (600, [2])):
-        crash = at(FAULT_S, crash="a follower", restart_after=f"{down_s}s")
+        crash = at(FAULT_S, crash="a follower", **{"for": f"{down_s}s"})
         assert voter_counts(records_of(crash, seconds=FAULT_S + 55, name="nomad-cluster")) == expected
 
 
@@ -160,7 +160,7 @@ def test_the_servers_of_a_lock_have_autopilot_too() -> None:
 
 @pytest.mark.slow
 def test_the_run_tells_of_the_lost_vote_and_explain_tries_to_keep_it() -> None:
-    faults = [at(FAULT_S, stop="a follower", restart_after="40s"), at(FAULT_S + 30, stop="leader")]
+    faults = [at(FAULT_S, stop="a follower", **{"for": "40s"}), at(FAULT_S + 30, stop="leader")]
     scenario = from_dict({"duration": "90s", "protocol": "consul-cluster", "faults": faults})
     incident = leadersim.run(scenario)
     removed_ns = incident.metrics.facts.of(MembersChanged)[1].at_ns

@@ -89,7 +89,7 @@ def test_a_new_active_node_counts_the_silence_from_zero() -> None:
 
 @pytest.mark.slow
 def test_a_removed_server_does_not_get_its_vote_back() -> None:
-    crash = at(FAULT_S, crash="a follower", restart_after="75s")
+    crash = at(FAULT_S, crash="a follower", **{"for": "75s"})
 
     assert MEASURED["comeback", "votes again"] == [None]
     assert voter_counts(records_of(crash, seconds=160, name="vault-cluster", **QUICK_CLEANUP)) == [4]

@@ -14,7 +14,7 @@ from tests.support.answers import codes, figures_of, finding_of
 
 def with_faults_at_3_s(*faults: dict[str, Any], rate: str = "2/s", **settings: Any) -> dict[str, Any]:
     return {
-        "schema": 2,
+        "warm_up": "0s",
         "duration": "12s",
         "protocol": {
             "name": "redis-sentinel",
@@ -54,7 +54,7 @@ def test_sentinels_that_notice_a_failure_too_late_rightly_promote_nobody(
     absent_s: int, is_promoted: bool
 ) -> None:
     """A replica may have been without its master for ten times down-after-milliseconds, here 20 s."""
-    faults = {"crash": "servers", "restart_after": f"{absent_s}s"}, {"crash": "n1"}
+    faults = {"crash": "servers", "for": f"{absent_s}s"}, {"crash": "n1"}
     found = leadersim.run(with_faults_at_3_s(*faults))._summary
 
     assert ("failover-impossible" not in codes(found)) == is_promoted

@@ -173,7 +173,7 @@ def with_steady_writes(*faults: dict[str, Any], **settings: Any) -> dict[str, An
 
 @pytest.mark.parametrize(("fault", "lost"), [("crash", range(1)), ("power_off", range(1, 21))])
 def test_everysec_loses_up_to_a_second_only_with_the_machine(fault: str, lost: range) -> None:
-    case = with_steady_writes({"at": "3s", fault: "n1", "restart_after": "1s"}, persistence="aof-everysec")
+    case = with_steady_writes({"at": "3s", fault: "n1", "for": "1s"}, persistence="aof-everysec")
     assert leadersim.run(from_dict(case)).metrics["lost_writes"] in lost
 
 

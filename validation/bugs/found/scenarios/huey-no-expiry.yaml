@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: fuzz-validation-bugs-found-services-huey-lock
 seed: 0
 duration: 72s

@@ -1,5 +1,6 @@
 # `fuzz` finds this bug with a clock that runs slow for a while. Fixed offsets show its cause more plainly.
-schema: 2
+schema: 3
+warm_up: 0s
 name: pyraftlog-clock-offset
 description: The wall clocks are 2 s apart, and nothing else is wrong, yet no node is ever elected.
 seed: 0

@@ -1,4 +1,5 @@
-schema: 2
+schema: 3
+warm_up: 0s
 name: fuzz-tools-bugs-found-services-tooz-postgres
 seed: 0
 duration: 79s

@@ -17,7 +17,7 @@ from sim.trace.records import (
     Started,
 )
 from tests.support.cli_fakes import S, all_started, begun, result
-from tests.support.handmade_runs import crash, elected, fault
+from tests.support.synthetic_runs import crash, elected, fault
 
 
 def ten_seconds(*happened: Record, seed: int = 0, **start: Any) -> Result:
