@@ -68,7 +68,7 @@ INTERFACES = (
     _command("fuzz raft x.yaml --cases 100 --jobs 1", (1, 1)),
     Interface("Python: tables, plot and card", _PYTHON, (1, 1)),
     Interface("pytest, 5 seeds", "import pytest; exit(pytest.main(['-q', 'test_x.py']))", (5, 5)),
-    #    Interface("play: a run and a close-up", _PLAY, (2, 2)),
+    Interface("play: a run and a close-up", _PLAY, (2, 2)),
 )
 
 

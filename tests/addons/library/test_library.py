@@ -19,7 +19,8 @@ import pytest
 
 import leadersim
 from leadersim import library
-from leadersim._addons import library as _library
+from leadersim._addons.library import adapter as _adapter
+from leadersim._addons.library import nodes as _nodes
 from leadersim._sweep import definitions
 from leadersim._sweep.pools import LocalPool
 from leadersim._sweep.user_code import UserCode
@@ -98,14 +99,14 @@ def test_the_same_seed_gives_the_same_digest_with_a_new_adapter() -> None:
 def test_a_restarted_node_gets_its_term_vote_state_and_log() -> None:
     steps = [*ELECTION, *REPLICATION, {"node": "n2", "do": "crash"}, {"node": "n2", "do": "restart"}]
     events: list[dict[str, object]] = []
-    ask = _library.Adapter.ask
+    ask = _adapter.Adapter.ask
 
-    def record(*given: Any) -> _library.Answer:
+    def record(*given: Any) -> _nodes.Answer:
         events.append(given[-1])
         return ask(*given)
 
     with pytest.MonkeyPatch.context() as patch:
-        patch.setattr(_library.Adapter, "ask", record)
+        patch.setattr(_adapter.Adapter, "ask", record)
         assert leadersim.replay({"protocol": CORRECT, "steps": steps})
 
     assert events[-1]["saved"] == {"term": 1, "vote": 1, "state": 1}
@@ -180,7 +181,7 @@ def test_a_panic_is_no_hang_although_a_child_keeps_the_output_open() -> None:
 
 
 def test_a_timer_that_lets_no_time_pass_is_a_busy_loop(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_library, "TIMERS_MAX", 20)
+    monkeypatch.setattr(_nodes, "TIMERS_MAX", 20)
     spec = specs.wrap('{"actions": [{"do": "timer", "name": "tick", "after": 0}]}')
 
     with pytest.raises(BusyLoop, match="'tick'"):
@@ -234,7 +235,7 @@ def wrap_in_script(pid_file: Path) -> list[str]:
 def test_an_adapter_that_hangs_is_killed(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
     name = named(library("hangs", wrap_in_script(tmp_path / "pid"), specs.Parameters))
     leadersim.replay({"protocol": name, "steps": ELECTION[:1]})  # it may take long to start
-    monkeypatch.setattr(_library, "PATIENCE_S", 1)
+    monkeypatch.setattr(_adapter, "PATIENCE_S", 1)
 
     with pytest.raises(UserError, match="did not answer the event message of n1"):
         leadersim.replay({"protocol": name, "steps": ELECTION})
@@ -281,7 +282,7 @@ def test_the_adapter_never_hears_of_a_server_that_validation_has_created() -> No
 
 @pytest.mark.parametrize("value", ["", "request", "request 5", "request (", "request ('c1', 1, ('drop',))"])
 def test_an_entry_of_the_library_is_no_request(value: str) -> None:
-    assert _library._read_proposal(value) is None
+    assert _nodes._read_proposal(value) is None
 
 
 def test_a_single_node_is_refused() -> None:
@@ -297,7 +298,7 @@ def test_a_cluster_must_have_the_same_adapter() -> None:
 
 
 def test_time_limits_count_the_cpu_time_of_the_adapter(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_library, "CPU_PERIOD", 5)
+    monkeypatch.setattr(_adapter, "CPU_PERIOD", 5)
     busy = "import runpy, time\nwhile time.process_time() < 0.2: pass\n"
     busy += f"runpy.run_path({str(specs.ADAPTER)!r})['main']()"
     name = named(library("busy", [sys.executable, "-S", "-c", busy], specs.Parameters))
@@ -370,7 +371,7 @@ def test_nothing_remembers_the_answers_of_an_earlier_library(
 
 @pytest.mark.slow
 def test_the_adapters_of_earlier_calls_end(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(_library, "COLLECTION_PERIOD", 1)
+    monkeypatch.setattr(_adapter, "COLLECTION_PERIOD", 1)
     before = set(psutil.Process().children())
 
     results = [leadersim.replay({"protocol": CORRECT, "steps": ELECTION}) for _ in range(4)]

@@ -15,7 +15,6 @@ from tests.support.result_cases import case
 from tests.support.screens import command
 
 SCENARIO = """\
-warm_up: 0s
 warm_up: auto
 duration: 300s
 protocol: {name: kubernetes, nodes: 2, timeout: 15s}

@@ -11,10 +11,10 @@ from leadersim._fuzz import search
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.families import CaseOutcome, Family, FamilyResult, FuzzTarget
 from leadersim._fuzz.search import FuzzSearch, FuzzStats
-from leadersim._sweep.pools import Pool, _Workers
+from leadersim._sweep.pools import Pool, WorkerPool
 
 
-class EagerPool(_Workers):
+class EagerPool(WorkerPool):
     """Reads as far ahead as that many workers do, but makes its calls in this process."""
 
     def __init__(self, workers: int) -> None:

@@ -38,7 +38,7 @@ FORMS = {
     "clocks: {offset: {n1: 0, n2: 1s..2s}}": "clocks: {offset: {n1: 0s, n2: {uniform: [1s, 2s]}}}",
     "protocol: {name: raft, election_timeout: 1s..2s}": "protocol: {name: raft, election_timeout: [1s, 2s]}",
     "workload: {name: distributed-lock, hold: 1s}": "workload: {name: distributed-lock, hold: [1s, 1s]}",
-    "- {at: 1s, loss: 5%, nodes: [n1, follower]}": "- {at: 1s, loss: 5%, node: [n1, a follower]}",
+    "- {at: 1s, loss: 5%, node: [n1, follower]}": "- {at: 1s, loss: 5%, node: [n1, a follower]}",
     "warm_up: 0": "warm_up: 0s",
     "- {at: 0, crash: n1, for: 1s..2s}": "- {at: 0s, crash: n1, for: {uniform: [1s, 2s]}}",
     "- {at: {uniform: [1s, 2s]}, stop: n1}": "- {at: 1s..2s, stop: n1}",
