@@ -12,8 +12,10 @@ from __future__ import annotations
 
 import os
 import re
+import warnings
 from collections.abc import Callable, Iterable, Sequence
 from functools import wraps
+from io import BytesIO
 from os import PathLike
 from textwrap import fill
 from typing import IO, Any, ParamSpec
@@ -76,6 +78,8 @@ STYLE: Any = {
     "svg.fonttype": "none",
     "svg.hashsalt": "leadersim",
 }
+
+_MISSING_GLYPHS = r"Glyph \d+ .*missing from|Matplotlib currently does not support \w+ natively"
 
 P = ParamSpec("P")
 
@@ -178,6 +182,16 @@ def save(ax: Axes, path: str | PathLike[str] | IO[bytes], *, kind: str | None = 
     metadata = {"Date": None} if str(kind or path).endswith("svg") else None
     with matplotlib.rc_context(_choose_style()):
         figure_of(ax).savefig(path, format=kind, metadata=metadata)
+
+
+def render(draw: Callable[[], Axes], kind: str = "svg") -> bytes:
+    """Draw a plot, and return the contents of its file in a format such as "svg" or "png"."""
+    file = BytesIO()
+    with warnings.catch_warnings():
+        if kind == "svg":  # it holds text as text, which the viewer sets in its own fonts
+            warnings.filterwarnings("ignore", _MISSING_GLYPHS, UserWarning)
+        save(draw(), file, kind=kind)
+    return file.getvalue()
 
 
 def figure_of(ax: Axes) -> Figure:

@@ -1,9 +1,12 @@
-"""The parts of an `Answer`. They hold plain text, which each renderer escapes, wraps and aligns."""
+"""The parts of an `Answer`. They hold plain text, which each renderer escapes, wraps and aligns.
+
+What is slow to make and is shown only in HTML is held as a function, so that no other format pays for it.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Literal
 
 from analysis.measures.metrics import Metrics
@@ -79,21 +82,22 @@ class Lanes:
 
     Attributes:
         metrics: The metrics of the run.
-        close_up: The messages that a page can show, as in `Result.close_up`.
+        close_up: Returns the messages that a page can show, as `Result.close_up` does. Without it, a page has
+            those of the run's own trace.
         with_faults: Whether a terminal also shows a row and a legend for the faults.
     """
 
     metrics: Metrics
-    close_up: Mapping[str, Any] = field(default_factory=dict)
+    close_up: Callable[[], Mapping[str, Any]] = dict
     with_faults: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Plot:
-    """A figure as SVG. Only HTML shows it."""
+    """A figure, which `draw` returns as SVG. Only HTML shows it."""
 
     title: str
-    svg: bytes
+    draw: Callable[[], bytes]
 
 
 @dataclass(frozen=True, slots=True)

@@ -78,7 +78,7 @@ def _in_card(lanes: Lanes) -> str:
     """
     text = escape(plain_picture(lanes.metrics.facts, width=80))
     return (
-        f'{render_iframe(lanes.metrics, lanes.close_up)}<div class="static-timeline"><pre>{text}</pre>'
+        f'{render_iframe(lanes.metrics, lanes.close_up())}<div class="static-timeline"><pre>{text}</pre>'
         '<p class="minor">To see the interactive timeline, trust this notebook or run the cell again.</p>'
         "</div>"
     )
@@ -86,7 +86,7 @@ def _in_card(lanes: Lanes) -> str:
 
 def _in_page(lanes: Lanes) -> str:
     has_messages = any(type(record) is Message for record in lanes.metrics.facts.run.details)
-    return element(lanes.metrics, lanes.close_up, every_excerpt=has_messages)
+    return element(lanes.metrics, lanes.close_up(), every_excerpt=has_messages)
 
 
 def _text(name: str) -> str:

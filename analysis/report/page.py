@@ -4,13 +4,12 @@ from __future__ import annotations
 
 from collections.abc import Sequence
 from dataclasses import replace
-from io import BytesIO
+from functools import partial
 from itertools import compress
 from typing import TYPE_CHECKING
 
 import yaml
 
-from analysis import plots
 from analysis.compare.cases import Cases
 from analysis.compare.worst_run import rank_worst_run
 from analysis.render import (
@@ -35,13 +34,12 @@ from analysis.saved.scenarios import abbreviate_samples
 from analysis.summary.details import of_one_run
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
-from analysis.tables.per_run import Source, sweeps
 from sim.errors import UserError, one_line
 from sim.trace.records import Message
 from sim.trace.wording import join_words
 
 if TYPE_CHECKING:
-    from matplotlib.axes import Axes
+    from analysis.tables.per_run import Source
 
 MAX_CONFIGURATIONS = 36
 """So many configurations, those with the worst verdicts, show a run. The others say how to replay one."""
@@ -55,6 +53,8 @@ def report(source: Source, is_saved: bool = False) -> str:
 
     `is_saved` says that the results were read from files.
     """
+    from analysis.tables.per_run import sweeps  # late, since it loads pandas and Markdown needs none
+
     answers: list[Answer] = []
     for sweep in sweeps(source):
         answer = of_only_run(sweep) or _of_many_runs(sweep)
@@ -97,17 +97,15 @@ def of_only_run(sweep: Sweep, analysis: IncidentAnalysis | None = None) -> Answe
     answer = sweep._answer()
     details = [*_details(run), *_describe_scenarios([summary]), *_settings(sweep, summary)]
     if analysis:
-        picture = Lanes(metrics)
-        if analysis.traced is not None:
-            # It has its own lanes with all excerpts, and the run need not be repeated for the cluster.
-            picture = Lanes(metrics, close_up_of(analysis.traced, None) | {"excerpts": []})
+        traced = metrics if analysis.traced is None else analysis.traced
+        picture = Lanes(metrics, partial(close_up_of, traced, None))
         answer = replace(answer, steps=_with_replay(analysis.steps, run.replay))
         return incident_page(picture, answer, details, analysis)
 
     events = run._tell_events(MAX_EVENTS)
     return replace(
         answer,
-        picture=Lanes(metrics, run.close_up),
+        picture=Lanes(metrics, lambda: run.close_up),
         story=[Section("What happened", events)] if events else [],
         figures=[Section("Results", answer.figures)],
         blocks=[Section("Details", [*_list_minor_notes(answer), *details], folded=True)],
@@ -144,7 +142,7 @@ def _of_many_runs(sweep: Sweep) -> Answer:
 
     return replace(
         answer,
-        picture=Plot(answer.title, _render_svg(plots.draw_comparison(sweep, has_title=False))),
+        picture=Plot(answer.title, partial(_draw_comparison, sweep)),
         figures=list(map(_fit_to_phone, answer.figures)),
         blocks=blocks,
         steps=[step for step in answer.steps if Code(step.command) not in opened],
@@ -193,7 +191,7 @@ def _show_run(sweep: Sweep, summary: Summary, seed: int, is_open: bool) -> list[
     if is_open:
         results += _details(run)
     return [
-        Lanes(run.metrics, run.close_up),
+        Lanes(run.metrics, lambda: run.close_up),
         *run._tell_events(MAX_EVENTS),
         *replay,
         Section("The results of this run", [*results, *settings], folded=True),
@@ -257,18 +255,24 @@ def _details(run: Result) -> list[Block]:
     """Return the plots and tables of a run that are folded away."""
     details: list[Block] = []
     if any(change.recovered for change in run.metrics.facts.leader_changes):
-        details.append(_fold("Phases of each failover", plots.failover_phases(run)))
+        details.append(_fold("Phases of each failover", "phases", run))
     if any(type(record) is Message for record in run.details):
-        details.append(_fold("Messages by type", plots.message_cost(run)))
+        details.append(_fold("Messages by type", "messages", run))
     details += of_one_run(run.metrics, run.verdict, with_definitions=True)
     return details
 
 
-def _fold(title: str, ax: Axes) -> Section:
-    return Section(title, [Plot(title, _render_svg(ax))], folded=True)
+def _fold(title: str, kind: str, run: Result) -> Section:
+    return Section(title, [Plot(title, partial(_draw_run, kind, run))], folded=True)
 
 
-def _render_svg(ax: Axes) -> bytes:
-    file = BytesIO()
-    plots.save(ax, file, kind="svg")
-    return file.getvalue()
+def _draw_run(kind: str, run: Result) -> bytes:
+    from analysis import plots  # late, since matplotlib takes long to load
+
+    return plots.render(partial(plots.draw, kind, run))
+
+
+def _draw_comparison(sweep: Sweep) -> bytes:
+    from analysis import plots
+
+    return plots.render(partial(plots.draw_comparison, sweep, has_title=False))

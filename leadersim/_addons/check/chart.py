@@ -2,11 +2,10 @@
 
 from __future__ import annotations
 
-from io import BytesIO
 from typing import TYPE_CHECKING
 
 from analysis.measures.distribution import Distribution
-from analysis.plots.style import apply_style, axes_or_new, legend_below, line_style, save
+from analysis.plots.style import apply_style, axes_or_new, legend_below, line_style, render
 from analysis.render import Plot
 from leadersim._addons.check.assessment import Assessment
 
@@ -26,9 +25,7 @@ def charts(found: Assessment) -> list[Plot]:
                 samples[label] = sample.distribution(measured.system.measure_of(case))
     if not samples:
         return []
-    file = BytesIO()
-    save(_draw(samples), file, kind="svg")
-    return [Plot("Failover time", file.getvalue())]
+    return [Plot("Failover time", lambda: render(lambda: _draw(samples)))]
 
 
 @apply_style

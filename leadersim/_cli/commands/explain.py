@@ -81,7 +81,8 @@ def explain(
         return Exit.INCONCLUSIVE
     sys.stdout.flush()
     for out in outs:  # last, so that a full disk does not cost the explanation
-        import_matplotlib()
+        if out.suffix == ".html":
+            import_matplotlib()
         explained.write(out)
         request.say_written(out)
     return Exit.PASS

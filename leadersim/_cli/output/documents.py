@@ -3,7 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Sequence
-from io import BytesIO
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
@@ -50,16 +50,17 @@ def check_out(out: Path) -> None:
 
 def write_document(out: Path, sources: Sequence[Result | Sweep], is_saved: bool = False) -> None:
     """Write the report on some results as a page or as Markdown. Of many runs, that has only the screen."""
-    import_matplotlib()
+    from analysis.gathering import gather
     from analysis.report.page import note_saved, of_only_run, report
-    from analysis.tables.per_run import sweeps
+    from analysis.sweep import Sweep
 
     if out.suffix.lower() == ".html":
+        import_matplotlib()
         write_text(out, report(sources, is_saved))
         return
     answers = []
     for source in sources:
-        (sweep,) = sweeps(source)
+        sweep = source if isinstance(source, Sweep) else gather([source])
         incident = of_only_run(sweep) if len(sources) == 1 else None
         answer = incident or source._answer()
         answers.append(note_saved(answer, sweep) if is_saved else answer)
@@ -69,11 +70,10 @@ def write_document(out: Path, sources: Sequence[Result | Sweep], is_saved: bool 
 def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
     """Write the plot that has this name in `analysis.plots.KINDS`."""
     import_matplotlib()
-    from analysis.plots import draw, save
+    from analysis.plots import draw, render
 
-    picture = BytesIO()
-    save(draw(kind, source, **options), picture, kind=out.suffix.lower()[1:])
-    write_atomically(out, lambda file: file.write(picture.getvalue()))
+    picture = render(partial(draw, kind, source, **options), out.suffix.lower()[1:])
+    write_atomically(out, lambda file: file.write(picture))
 
 
 def write_answers(out: Path, answers: Sequence[Answer]) -> None:

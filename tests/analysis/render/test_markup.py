@@ -68,7 +68,7 @@ def everywhere(text: str) -> Answer:
         title=text,
         subject=[Paragraph(text)],
         figures=[table],
-        blocks=[Section(text, [Code(text), Plot(text, b"<svg/>")]), Section(text, [], folded=True)],
+        blocks=[Section(text, [Code(text), Plot(text, lambda: b"<svg/>")]), Section(text, [], folded=True)],
         findings=[finding],
         conclusion=Conclusion("fail", "FAILED", text),
         steps=[NextStep("why", text, text)],
