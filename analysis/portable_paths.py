@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import os
 from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
@@ -18,6 +19,17 @@ def make_portable(path: str) -> str:
     return path_argument(given.relative_to(Path.cwd()).as_posix() if is_below else given.name)
 
 
+def hide_home(path: str) -> str:
+    """Return a path with `~` for the home directory, whose name tells who the user is.
+
+    leadersim expands `~` in its arguments itself, so a command stays right even if it quotes the path.
+    """
+    given = Path(path)
+    home = Path(os.path.expanduser("~"))
+    is_below = given.is_absolute() and home.name and given.is_relative_to(home)
+    return f"~/{given.relative_to(home).as_posix()}" if is_below else path
+
+
 def replace_paths(value: Any, paths: Collection[str]) -> Any:
     """Return a text, or JSON values, in which each of these paths is made portable."""
     if isinstance(value, Mapping):
@@ -26,5 +38,6 @@ def replace_paths(value: Any, paths: Collection[str]) -> Any:
         return [replace_paths(part, paths) for part in value]
     if isinstance(value, str):
         for path in sorted(paths, key=len, reverse=True):  # one may be the beginning of another
-            value = value.replace(path, make_portable(path))
+            for written in (path, hide_home(path)):
+                value = value.replace(written, make_portable(path))
     return value

@@ -5,6 +5,7 @@ from __future__ import annotations
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 
+from analysis.portable_paths import hide_home
 from sim.shell import BLANK, find_modules, path_argument, quoted, split_words
 
 
@@ -35,7 +36,7 @@ class ReplayCommand:
         >>> ReplayCommand("my.yaml", overrides=["nodes=3"]).format(7, "-v", verb="explain")
         'leadersim explain my.yaml --seed 7 --set nodes=3 -v'
         """
-        arguments = ["leadersim", verb, path_argument(self.source)]
+        arguments = ["leadersim", verb, hide_home(path_argument(self.source))]
         if seed is not None:
             arguments += ["--seed", str(seed)]
         if self.protocol:

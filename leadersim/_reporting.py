@@ -87,9 +87,10 @@ def report(source: Source, *, trusted: Trusted | None = None) -> str:
     place of the plot. One timeline follows: of a run that did not pass, or else of the run with the longest
     split brain, or else of the worst run.
 
-    The other runs, the metrics, the descriptions and the settings are in collapsed sections. For each run,
-    the report includes the messages of its most notable election or stale write. With trace level `full`, it
-    also includes those of the first 20 elections, and those before the first violation of each invariant.
+    The other runs, the metrics, the descriptions and the settings are in collapsed sections. Each timeline
+    offers the messages of its elections and of the first stale write, up to about 2,000 messages in all. In a
+    run of more than 20,000 messages, it offers only the elections near the most notable one. Trace level
+    `full` lifts that second limit, and adds the messages before the first violation of each invariant.
 
     Args:
         source: A `Result`, a `Sweep`, a path that `read` accepts, or a list of these. Single results are

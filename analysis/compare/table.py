@@ -31,7 +31,7 @@ from analysis.grouping import group_by
 from analysis.measures.distribution import format_observed
 from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import METRICS, list_labelled
-from analysis.render import LABELS, Column, Finding, Table
+from analysis.render import LABELS, Alarming, Column, Finding, Table
 from analysis.render.blocks import MARKS
 from analysis.summary.expectations import format_breaches, format_worst
 from analysis.summary.figures import (
@@ -52,6 +52,7 @@ _BRIEF_S = 0.01
 """Split brain that is shorter than this does not change the availability."""
 _TWO_LEADERS, _BLOCKED, _SAME_LEADER = MARKS
 _AT_LEAST = ">"
+_ALARMING = ("split_brain_time", "stale_writes", "rejected_writes")
 _FOOTNOTES = {
     _TWO_LEADERS: "Includes time with two leaders, so a higher value is not an improvement.",
     _BLOCKED: "Includes a wait during which a fault made any election impossible.",
@@ -84,6 +85,12 @@ class Quantity(NamedTuple):
     key: str
     column: Column
     cell: Callable[[Summary], str]
+
+    def format(self, summary: Summary) -> str:
+        """Return the cell of a configuration, as `Alarming` if it shows a problem that is drawn in red."""
+        metric = self.key.removesuffix(".p50")
+        is_alarming = metric in _ALARMING and summary.runs_with(metric)
+        return Alarming(self.cell(summary)) if is_alarming else self.cell(summary)
 
 
 def tabulate(cases: Cases, verbose: bool = False) -> Table:
@@ -128,7 +135,7 @@ def choose_quantities(summaries: Sequence[Summary]) -> list[Quantity]:
 def _list_cells(summary: Summary | None, quantities: Sequence[Quantity]) -> list[str]:
     if summary is None:
         return [NOT_RUN] + [""] * (len(quantities) - 1)
-    return [quantity.cell(summary) for quantity in quantities]
+    return [quantity.format(summary) for quantity in quantities]
 
 
 def list_footnotes(summaries: Sequence[Summary]) -> list[tuple[str, str]]:

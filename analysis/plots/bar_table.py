@@ -35,7 +35,7 @@ from analysis.plots.style import (
     tint,
     truncate,
 )
-from analysis.render import Column
+from analysis.render import Alarming, Column
 from analysis.summary.summary import Summary
 
 MAX_ROWS = 200
@@ -51,8 +51,7 @@ _TIMES = {
     "downtime": "downtime",
 }
 """The keys of the quantities that get bars, and their metrics."""
-_RED = ("split_brain_time", "stale_writes", "rejected_writes")
-_PROBLEMS = (*_RED, *ANOMALY_CODES, "not_recovered")
+_PROBLEMS = ("split_brain_time", "stale_writes", "rejected_writes", *ANOMALY_CODES, "not_recovered")
 
 
 class _Row(NamedTuple):
@@ -184,7 +183,8 @@ def _write_heading(sheet: Sheet, bottom: float, column: Column) -> Text:
 
 def _write_cell(sheet: Sheet, quantity: Quantity, row: _Row) -> Text:
     """Write a cell, so that a problem stands out."""
-    text = sheet.write(row.y, quantity.cell(row.summary))
+    cell = quantity.format(row.summary)
+    text = sheet.write(row.y, cell)
     metric = _TIMES.get(quantity.key, quantity.key)
     if metric == "verdict":
         is_problem = row.summary.status != "pass"
@@ -193,7 +193,7 @@ def _write_cell(sheet: Sheet, quantity: Quantity, row: _Row) -> Text:
     else:
         return text
     if is_problem:
-        text.set(color=ANOMALY if metric in _RED else grey(INK), weight="bold")
+        text.set(color=ANOMALY if isinstance(cell, Alarming) else grey(INK), weight="bold")
     else:
         text.set(color=grey(SOFT))
     return text

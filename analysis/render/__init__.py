@@ -5,7 +5,7 @@ worded in `catalogue.yaml`. `terminal`, `markdown` and `html` render it, and `An
 Nothing reads the text back: only the checks in `analysis.checks` decide a verdict.
 """
 
-from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
+from analysis.render.blocks import Alarming, Block, Code, Column, Lanes, Paragraph, Plot, Section, Table
 from analysis.render.catalogue import Severity
 from analysis.render.displayable import Displayable
 from analysis.render.finding import Finding, by_severity
@@ -13,6 +13,7 @@ from analysis.render.model import LABELS, Answer, Conclusion, NextStep
 
 __all__ = [
     "LABELS",
+    "Alarming",
     "Answer",
     "Block",
     "Code",

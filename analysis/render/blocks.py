@@ -17,7 +17,7 @@ MARKS = ("*", "†", "‡")
 
 @dataclass(frozen=True, slots=True)
 class Paragraph:
-    """Whole sentences. A `minor` paragraph is printed faintly."""
+    """Whole sentences, with code between backticks. A `minor` paragraph is printed faintly."""
 
     text: str
     minor: bool = False
@@ -45,6 +45,7 @@ class Column:
         short_title: The heading for a terminal that is too narrow, if there is a shorter one.
         importance: If it is a number, a terminal that is still too narrow leaves the column out, beginning
             with the least important.
+        has_code: Whether its cells mark code with backticks. Other cells may hold a user's words.
     """
 
     title: str = ""
@@ -53,6 +54,13 @@ class Column:
     shared_title: tuple[str, str] | None = None
     short_title: str = ""
     importance: int | None = None
+    has_code: bool = False
+
+
+class Alarming(str):
+    """The text of a cell that reports split brain or a late write. Pages and plots show it in red."""
+
+    __slots__ = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,11 +110,21 @@ class Plot:
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """Blocks under a heading. A page shows a `folded` section only when the reader opens it."""
+    """Blocks under a heading.
+
+    Attributes:
+        title: The heading.
+        blocks: The contents.
+        folded: Whether a page shows the contents only when the reader opens them.
+        is_printed: Whether a page opens them for printing.
+        alarm: A few words that a page shows in red beside the heading, such as "split brain 3.5 s".
+    """
 
     title: str
     blocks: Sequence[Block]
     folded: bool = False
+    is_printed: bool = False
+    alarm: str = ""
 
 
 Block = Paragraph | Code | Table | Lanes | Plot | Section

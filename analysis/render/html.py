@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import re
 from base64 import b64encode
 from collections.abc import Callable, Mapping, Sequence
 from functools import cache
@@ -12,15 +13,16 @@ from typing import TYPE_CHECKING, Any
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of
 from analysis.render.blocks import Lanes
+from analysis.render.inline_code import split_code
 from analysis.render.lanes.element import Opened, asset, element
 from analysis.render.lanes.text import plain_picture
 from analysis.render.model import Answer
-from sim.trace.records import Message
 
 if TYPE_CHECKING:
     from jinja2 import Template
 
 _HERE = Path(__file__).parent
+_OPTION = re.compile(r"(?<![\w-])--?[a-z][a-z-]*")
 FITTED = """
 if (frameElement) {
   const fit = () => {
@@ -66,9 +68,24 @@ def _body(answer: Answer, level: int, lanes: Callable[[Lanes], str]) -> str:
         level=level,
         lanes=lanes,
         plain_picture=plain_picture,
+        words=_render_words,
+        sentences=_render_sentences,
         kind=lambda block: type(block).__name__,
         base64=lambda data: b64encode(data).decode(),
     )
+
+
+def _render_words(text: str) -> str:
+    """Return text as HTML in which no line ends within an option, as it would between `--` and `set`."""
+    return _OPTION.sub(r'<span class="option">\g<0></span>', escape(text))
+
+
+def _render_sentences(text: str) -> str:
+    """Return text as HTML, with what it has between backticks as code."""
+    rendered = ""
+    for part, is_code in split_code(text):
+        rendered += f"<code>{_render_words(part)}</code>" if is_code else _render_words(part)
+    return rendered
 
 
 def _in_card(lanes: Lanes) -> str:
@@ -85,8 +102,7 @@ def _in_card(lanes: Lanes) -> str:
 
 
 def _in_page(lanes: Lanes) -> str:
-    has_messages = any(type(record) is Message for record in lanes.metrics.facts.run.details)
-    return element(lanes.metrics, lanes.close_up(), every_excerpt=has_messages)
+    return element(lanes.metrics, lanes.close_up())
 
 
 def _text(name: str) -> str:

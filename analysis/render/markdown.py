@@ -6,8 +6,9 @@ import html
 import re
 from collections.abc import Iterator, Sequence
 
-from analysis.render.blocks import Block, Code, Lanes, Paragraph, Section, Table
+from analysis.render.blocks import Block, Code, Column, Lanes, Paragraph, Section, Table
 from analysis.render.finding import Finding
+from analysis.render.inline_code import split_code
 from analysis.render.lanes.text import plain_picture
 from analysis.render.model import Answer
 from sim.escaping import defuse_ci_commands, escape, escape_lines
@@ -15,19 +16,22 @@ from sim.escaping import defuse_ci_commands, escape, escape_lines
 _MARKUP = re.compile(r"[\\`*\[\]<>|@#&~]|(?<!\w)_|:(?=//)")
 _LIST_MARKER = re.compile(r"^(\d+(?=[.)] )|(?=[-+]))")
 """What precedes the character that would turn a paragraph into a list or a rule."""
+_DOLLAR = r"<span>\$</span>"
+"""A dollar sign that begins no mathematics. GitHub needs the span, and other renderers the backslash."""
 
 
 def render(answer: Answer) -> str:
     """Return an answer as Markdown. Unlike in a terminal, `blocks` follow the verdict, as on a page."""
     parts = [f"## {_escape(answer.title)}"] if answer.title else []
     picture = [answer.picture] if answer.picture else []
-    parts += _blocks([*answer.subject, *picture, *answer.story, *answer.figures], level=3)
+    parts += [_start_paragraph(_escape(paragraph.text)) for paragraph in answer.subject]
+    parts += _blocks([*picture, *answer.story, *answer.figures], level=3)
     parts.append("\n".join(map(_render_finding, answer.listed)))
     if conclusion := answer.conclusion:
-        parts.append(f"**{_escape(conclusion.label)}** {_escape(conclusion.sentences)}".rstrip())
+        parts.append(f"**{_escape(conclusion.label)}** {_render_sentences(conclusion.sentences)}".rstrip())
     parts += _blocks([*answer.blocks, *answer.details], level=3)
     for step in answer.steps:
-        parts.append(f"{step.label}: {_escape(step.text)}".rstrip())
+        parts.append(f"{step.label}: {_render_sentences(step.text)}".rstrip())
         if step.command:
             parts.append(_fence(step.command))
     return defuse_ci_commands("\n\n".join(filter(None, parts)) + "\n")
@@ -35,7 +39,27 @@ def render(answer: Answer) -> str:
 
 def _escape(text: str) -> str:
     """Return text on one line, so that the words of a scenario cannot become links or mentions."""
-    return _MARKUP.sub(r"\\\g<0>", escape(" ".join(text.split())))
+    return _escape_markup(_on_one_line(text))
+
+
+def _render_sentences(text: str) -> str:
+    """Escape text, except for the code that it has between backticks."""
+    rendered = ""
+    for part, is_code in split_code(_on_one_line(text)):
+        rendered += f"`{part}`" if is_code else _escape_markup(part)
+    return rendered
+
+
+def _on_one_line(text: str) -> str:
+    return escape(" ".join(text.split()))
+
+
+def _escape_markup(text: str) -> str:
+    return _MARKUP.sub(r"\\\g<0>", text).replace("$", _DOLLAR)
+
+
+def _start_paragraph(escaped: str) -> str:
+    return _LIST_MARKER.sub(r"\1\\", escaped)
 
 
 def _fence(text: str) -> str:
@@ -46,14 +70,14 @@ def _fence(text: str) -> str:
 
 
 def _render_finding(finding: Finding) -> str:
-    return f"- **{finding.severity}** {_escape(str(finding))} (`{finding.code}`)"
+    return f"- **{finding.severity}** {_render_sentences(str(finding))} (`{finding.code}`)"
 
 
 def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
     for block in blocks:
         match block:
             case Paragraph():
-                yield _LIST_MARKER.sub(r"\1\\", _escape(block.text))
+                yield _start_paragraph(_render_sentences(block.text))
             case Code():
                 yield _fence(block.text)
             case Lanes():
@@ -62,7 +86,7 @@ def _blocks(blocks: Sequence[Block], level: int) -> Iterator[str]:
                 yield _table(block)
             case Section(folded=True):
                 if inner := list(_blocks(block.blocks, level + 1)):
-                    title = html.escape(escape(" ".join(block.title.split())))
+                    title = html.escape(_on_one_line(block.title)).replace("$", "<span>$</span>")
                     yield from (f"<details><summary>{title}</summary>", *inner, "</details>")
             case Section():
                 yield f"{'#' * level} {_escape(block.title)}"
@@ -78,5 +102,10 @@ def _table(table: Table) -> str:
     rows = [titles, alignments]
     for first, *others in table.rows:
         indent = "&emsp;" if first.startswith(" ") else ""
-        rows.append([indent + _escape(first), *map(_escape, others)])
+        rows.append([indent + _escape(first), *map(_render_cell, others, table.columns[1:])])
     return "\n".join(f"| {' | '.join(row)} |" for row in rows)
+
+
+def _render_cell(text: str, column: Column) -> str:
+    can_have_code = column.has_code and "|" not in text  # a bar ends a cell even within code
+    return _render_sentences(text) if can_have_code else _escape(text)

@@ -27,6 +27,7 @@ from analysis.measures.outages import Outage
 from analysis.render import (
     Answer,
     Block,
+    Code,
     Column,
     Conclusion,
     Finding,
@@ -272,14 +273,19 @@ def _in_own_names(finding: Finding, metrics: Metrics) -> str:
 
 def _for_engineers(facts: Facts, answer: Answer) -> Iterator[Section]:
     system = [paragraph for paragraph in answer.subject if paragraph.minor]
-    yield Section("The system and its results", [*system, *answer.figures], folded=True)
+    yield Section("The system and its results", [*system, *answer.figures], folded=True, is_printed=True)
     if events := events_table(facts, _ALL_EVENTS_MAX):
         yield Section("All events", events, folded=True)
     if rows := [[finding.severity, str(finding), finding.code] for finding in answer.findings]:
-        table = Table([Column(), Column(), Column()], rows)
+        table = Table([Column(), Column(has_code=True), Column()], rows)
         yield Section("Findings and notes", [table, *answer.details], folded=True)
 
 
 def _commands(steps: Sequence[NextStep]) -> Iterator[Section]:
-    if rows := [[step.label, f"{step.text} {step.command}".strip()] for step in steps]:
-        yield Section("Commands", [Table([Column(), Column()], rows)], folded=True)
+    blocks: list[Block] = []
+    for step in steps:
+        blocks.append(Paragraph(f"{step.label}: {step.text}".rstrip()))
+        if step.command:
+            blocks.append(Code(step.command))
+    if blocks:
+        yield Section("Commands", blocks, folded=True, is_printed=True)

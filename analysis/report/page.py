@@ -12,6 +12,7 @@ import yaml
 
 from analysis.compare.cases import Cases
 from analysis.compare.worst_run import rank_worst_run
+from analysis.formatting import format_seconds
 from analysis.render import (
     Answer,
     Block,
@@ -26,7 +27,7 @@ from analysis.render import (
     Table,
     html,
 )
-from analysis.render.lanes.element import close_up_of
+from analysis.render.lanes.close_up import close_up_of, has_messages
 from analysis.report.incident import IncidentAnalysis, incident_page
 from analysis.report.saved_run import tabulate_saved_run
 from analysis.result import Result
@@ -35,7 +36,6 @@ from analysis.summary.details import of_one_run
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from sim.errors import UserError, one_line
-from sim.trace.records import Message
 from sim.trace.wording import join_words
 
 if TYPE_CHECKING:
@@ -123,9 +123,10 @@ def _of_many_runs(sweep: Sweep) -> Answer:
     seeds = {summary: summary.worst_seed for summary in names}
     ranked = sorted(filter(names.__contains__, sweep._summaries), key=rank_worst_run)
     worst = ranked[0]
-    caption = Paragraph(f"{names[worst]}, seed {seeds[worst]}")
     opened = _show_run(sweep, worst, seeds[worst], is_open=True)
-    blocks: list[Block] = [Section("The worst run", [caption, *opened])]
+    blocks: list[Block] = [
+        Section("The worst run", [Section(f"{names[worst]}, seed {seeds[worst]}", opened)])
+    ]
     others = []
     for summary, name in names.items():
         if summary is worst:
@@ -134,10 +135,14 @@ def _of_many_runs(sweep: Sweep) -> Answer:
         shown: list[Block] = [Code(summary.replay(seed))]
         if summary in ranked[:MAX_CONFIGURATIONS]:
             shown = _show_run(sweep, summary, seed, is_open=False)
-        others.append(Section(f"{name}, seed {seed}", shown, folded=True))
+        alarm = _describe_split_brain(summary, seed)
+        others.append(Section(f"{name}, seed {seed}", shown, folded=True, alarm=alarm))
     if others:
-        blocks.append(Section("The worst run of each other row", others, folded=True))
-    blocks.append(Section("All numbers", _list_numbers(sweep), folded=True))
+        split = sum(bool(other.alarm) for other in others)
+        alarm = f"split brain in {split} of {len(others)}" if split else ""
+        blocks.append(Section("The worst run of each other row", others, folded=True, alarm=alarm))
+    is_abridged = any(len(part.columns) > PHONE_COLUMNS for part in answer.figures if isinstance(part, Table))
+    blocks.append(Section("All numbers", _list_numbers(sweep), folded=True, is_printed=is_abridged))
     blocks += _describe_scenarios(sweep._summaries)
 
     return replace(
@@ -160,8 +165,14 @@ def _name_rows(sweep: Sweep) -> dict[Summary, str]:
     return names
 
 
+def _describe_split_brain(summary: Summary, seed: int) -> str:
+    """Return how long a run had split brain, or "" if it had none."""
+    split_s = summary.above_zero("split_brain_time").get(seed)
+    return f"split brain {format_seconds(split_s)}" if split_s else ""
+
+
 def _fit_to_phone(block: Block) -> Block:
-    """Leave out the least important columns of a wide table. A phone shows it in place of the plot."""
+    """Leave out the least important columns of a wide table, which a phone shows in place of the plot."""
     if not isinstance(block, Table):
         return block
     columns = block.columns
@@ -256,7 +267,7 @@ def _details(run: Result) -> list[Block]:
     details: list[Block] = []
     if any(change.recovered for change in run.metrics.facts.leader_changes):
         details.append(_fold("Phases of each failover", "phases", run))
-    if any(type(record) is Message for record in run.details):
+    if has_messages(run):
         details.append(_fold("Messages by type", "messages", run))
     details += of_one_run(run.metrics, run.verdict, with_definitions=True)
     return details

@@ -19,6 +19,7 @@ from analysis.measures.columns import Row, Rows, stored_columns
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.portable_paths import replace_paths
 from analysis.render import Finding
+from analysis.render.lanes.close_up import has_messages
 from analysis.replay_command import ReplayCommand, read_command
 from analysis.saved import migrations, traces
 from analysis.saved.releases import describe_unreadable_format, installed_version, read_release
@@ -30,7 +31,6 @@ from sim.errors import TraceError
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.expectation import Expectation
 from sim.trace.records import (
-    Message,
     Operation,
     ReadyToServe,
     Record,
@@ -139,10 +139,18 @@ def read(path: Path, leave_out: Collection[str] = ()) -> SavedRun:
 
     saved = _read_result(file.with_name(RESULT), records, details)
     match _read_json(file.with_name(CLOSE_UP)):
-        case dict({"excerpts": [] | [[int(), list()]], "animation": dict()}) as close_up:
-            if not any(type(record) is Message for record in details):  # a full trace has more than the file
+        case dict({"excerpts": list(excerpts), "animation": dict()}) as close_up:
+            # A full trace has more than the file.
+            if all(map(_is_excerpt, excerpts)) and not has_messages(saved.run):
                 return replace(saved, close_up=close_up)
     return saved
+
+
+def _is_excerpt(saved: object) -> bool:
+    match saved:
+        case [int(), list()]:
+            return True
+    return False
 
 
 def _is_always_recorded(record: Record) -> bool:

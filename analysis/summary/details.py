@@ -86,7 +86,7 @@ def _metrics_table(measured: Mapping[str, str], details: bool, with_definitions:
     if not with_definitions:
         return Table([Column(), _NUMBER], rows)
     defined = [[name, text, METRICS[name].doc if name in METRICS else ""] for name, text in rows]
-    return Table([Column(), _NUMBER, Column()], defined)
+    return Table([Column(), _NUMBER, Column(has_code=True)], defined)
 
 
 def of_many_runs(runs: Runs, checks: Sequence[CheckResult]) -> list[Block]:

@@ -1,7 +1,8 @@
 // The space-time diagram of an excerpt. Messages from and to the node that it is about are coloured; a click shows a message's causes.
 import { useState } from 'preact/hooks';
 import { type Change, type CloseUp, type Countdown, type Drawing, type Excerpt, type Message, counted, excerptHue, formatDuration, formatInstant } from './drawing';
-import { Patterns, Segment, onActivate } from './Lanes';
+import { Segment, onActivate } from './Lanes';
+import { DiagramId, Patterns, useDiagramId } from './Patterns';
 import { type Box, between, overlap } from './cluster/geometry';
 import { type Layout, layout, margin, shortened, textWidth, ticks, useWidth } from './layout';
 
@@ -55,7 +56,7 @@ const deadlineOf = ([, , , since, until, length, hasFired]: Countdown) => (hasFi
 const hasExpired = (timer: Countdown) => timer[6];
 
 const Callout = ({ g, from, to }: { g: Layout; from: number; to: number }) => (
-  <svg class="callout" width={g.width} height="26" aria-hidden="true"><path d={`M${g.x(from) - 2} 0H${g.x(to) + 2}L${g.width} 26H0Z`} /></svg>
+  <svg class="callout" width={g.width} height="26" viewBox={`0 0 ${g.width} 26`} aria-hidden="true"><path d={`M${g.x(from) - 2} 0H${g.x(to) + 2}L${g.width} 26H0Z`} /></svg>
 );
 
 /** The class and the fields of a message are those of the implementation, which a lesson does not explain. */
@@ -71,7 +72,7 @@ interface DiagramProps {
 }
 
 function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, width, focus, chain, shown, hover, pick }: DiagramProps) {
-  const [, at, , to, , leadership] = excerpt, narrow = width < 520;
+  const [, at, , to, , leadership] = excerpt, narrow = width < 520, id = useDiagramId();
   const participants = [...new Set([...drawing.nodes, ...drawing.resources, ...messages.flatMap((m) => [m[0], m[1]])])]
     .filter((name, i) => i < drawing.contenders || messages.some((m) => m[0] === name || m[1] === name));
   const { left, namesAbove } = margin(participants, width), nameHeight = namesAbove ? 16 : 0;
@@ -104,9 +105,9 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
     if (outcome === 'delivered' && isOfInterest) addLabel('', shortened(label, width - left), () => along.filter(([cx]) => cx >= left));
   });
   return (
-    <svg width={width} height={height} role="group" aria-label="Messages" onClick={() => pick(-1)}>
+    <svg width={width} height={height} viewBox={`0 0 ${width} ${height}`} role="group" aria-label="Messages" onClick={() => pick(-1)}><DiagramId.Provider value={id}>
       <Patterns />
-      <clipPath id="within"><rect x={left} y="0" width={width - left} height={height} /></clipPath>
+      <clipPath id={`${id}-within`}><rect x={left} y="0" width={width - left} height={height} /></clipPath>
       {ticks(from, to, narrow ? 3 : 6).map((t) => {
         const label = formatInstant(t, drawing.time_of_day, 3), half = textWidth(label, 12) / 2;
         return <g class="axis" key={t}><line x1={x(t)} x2={x(t)} y1="18" y2={height} /><text x={Math.max(half, Math.min(x(t), width - half))} y="12" text-anchor="middle">{label}</text></g>;
@@ -115,7 +116,7 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
       {participants.map((name) => <g class="lane" key={name}>
         {namesAbove ? <text class="name" x={left} y={y(name) - (terms.length ? 22 : 10)}>{name}</text>
           : <text class="name" x={left - 8} y={y(name) + 4} text-anchor="end">{name}</text>}
-        <g clip-path="url(#within)">
+        <g clip-path={`url(#${id}-within)`}>
           {timers.filter(([node]) => node === name).map((timer) => {
             const [, , , since, until] = timer, first = Math.max(since, from), depth = (us: number) => y(name) + 3 + (20 * Math.max(0, deadlineOf(timer) - us)) / longest;
             return <g class="countdown"><path d={`M${x(first)} ${y(name) + 3}V${depth(first)}L${x(until)} ${depth(until)}V${y(name) + 3}Z`} /></g>;
@@ -124,7 +125,7 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
             <Segment key={part[4]} part={part} x={x(Math.max(part[4], from))} to={x(Math.min(part[5], to))} y={y(name)} thick={11} />)}
         </g>
       </g>)}
-      <g clip-path="url(#within)">{messages.map((m, i) => {
+      <g clip-path={`url(#${id}-within)`}>{messages.map((m, i) => {
         const [source, target, , label, outcome, sent, arrived] = m;
         const lost = outcome !== 'delivered', x1 = x(sent), y1 = y(source), down = y(target) > y1 ? 1 : -1;
         const [x2, y2] = lost ? [x1 + 11, y1 + 14 * down] : [x(arrived), y(target)];
@@ -144,6 +145,6 @@ function SpaceTimeDiagram({ drawing, excerpt, from, messages, terms, timers, wid
         <path class="expired" d={`M${x(until)} ${y(node) - 7}l7 7l-7 7l-7 -7z`}><title>{`The ${name} of ${node} ran out`}</title></path>)}
       {/* These come last, so that no line strikes them out. */}
       {labels.map((label) => <text class={`annotation ${label.kind}`} x={label.x} y={label.y + 4} text-anchor="middle">{label.text}</text>)}
-    </svg>
+    </DiagramId.Provider></svg>
   );
 }

@@ -1,7 +1,8 @@
 // The lanes of a run. Colour identifies a leadership, pattern shows a node's condition, and red marks an anomaly.
 import type { ComponentChildren } from 'preact';
-import { useMemo } from 'preact/hooks';
+import { useContext, useMemo } from 'preact/hooks';
 import { type Drawing, type Excerpt, type Part, counted, excerptHue, formatInstant, formatPeriod, hue, onHue } from './drawing';
+import { DiagramId, Patterns, useDiagramId } from './Patterns';
 import { type Band, type Layout, type Row, type VictimLane, clockTicks, fitting, layout, shortened, textWidth, ticks, useWidth } from './layout';
 
 interface Props {
@@ -16,7 +17,7 @@ interface Props {
 }
 
 export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: Props) {
-  const [ref, width] = useWidth();
+  const [ref, width] = useWidth(), id = useDiagramId();
   const g = useMemo(() => (width ? layout(drawing, width) : null), [drawing, width]);
   // Memoised, so that dragging a fault redraws only the overlay.
   const run = useMemo(() => g && <g aria-hidden="true">
@@ -36,7 +37,7 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
     <ZoomButton key={excerpt.join()} g={g} excerpt={excerpt} drawing={drawing} onOpen={onOpen} />), [g]);
   const table = useMemo(() => <ScreenReaderTable drawing={drawing} victims={g?.victims ?? []} />, [drawing, g]);
   return (
-    <div class="lanes" ref={ref}>
+    <div class="lanes" ref={ref}><DiagramId.Provider value={id}>
       {g && (
         <svg width={width} height={g.height} viewBox={`0 0 ${width} ${g.height}`} role="group" aria-label="Leadership over time"
           onPointerDown={(e) => e.target === e.currentTarget && onBackground?.()}>
@@ -47,7 +48,7 @@ export function Lanes({ drawing, fenced, open, onOpen, overlay, onBackground }: 
       )}
       <Legend drawing={drawing} fenced={fenced} />
       {table}
-    </div>
+    </DiagramId.Provider></div>
   );
 }
 
@@ -78,13 +79,6 @@ function Legend({ drawing, fenced }: { drawing: Drawing; fenced?: boolean }) {
     </div>
   );
 }
-
-export const Patterns = () => (
-  <defs>
-    <pattern id="partitioned" width="8" height="8" patternUnits="userSpaceOnUse" patternTransform="rotate(45)"><rect width="3.4" height="8" /></pattern>
-    <pattern id="paused" width="7" height="8" patternUnits="userSpaceOnUse"><rect width="3" height="8" /></pattern>
-  </defs>
-);
 
 function Axis({ g }: { g: Layout }) {
   const labelled = g.timeOfDay === null
@@ -215,7 +209,7 @@ function exitReason({ exits }: Drawing, [lane, , , , from]: Part): string | unde
 
 /** A segment of a lane: thick for a leader, thin for a follower. */
 export function Segment({ x, to, y, part, thick }: { x: number; to: number; y: number; part: Part; thick: number }) {
-  const [, role, condition, leadership] = part;
+  const [, role, condition, leadership] = part, id = useContext(DiagramId);
   if (condition === 'not started') return null;
   if (condition === 'down') {
     return <g class="down"><path d={`M${x + 4} ${y - 3.5}l7 7m0 -7l-7 7`} />{to - x > 22 && <line x1={x + 18} x2={to - 3} y1={y} y2={y} />}</g>;
@@ -225,7 +219,7 @@ export function Segment({ x, to, y, part, thick }: { x: number; to: number; y: n
   return (
     <g class={role}>
       <rect {...box} fill={hue(leadership)} />
-      {condition && <rect {...box} class="condition" fill={`url(#${condition})`} />}
+      {condition && <rect {...box} class="condition" fill={`url(#${id}-${condition})`} />}
     </g>
   );
 }

@@ -3,7 +3,7 @@
 import { render } from 'preact';
 import { useMemo, useState } from 'preact/hooks';
 import { Player, openingTime } from './cluster/Player';
-import { type Animation, type Drawing, type Message, formatInstant } from './drawing';
+import { type Animation, type Drawing, type Message, counted, formatInstant } from './drawing';
 import { FixedFaults } from './Faults';
 import { Lanes } from './Lanes';
 import { ExcerptPanel } from './ExcerptPanel';
@@ -20,7 +20,7 @@ function Embedded({ data }: { data: Data }) {
   const [index, setIndex] = useState(data.initial ?? -1), [showsCluster, showCluster] = useState(data.shows_cluster);
   const open = data.excerpts[index], messages = new Map(data.messages).get(index);
   const drawing = useMemo(() => ({ ...data, excerpts: data.messages.map(([i]) => data.excerpts[i]).sort((a, b) => a[1] - b[1]) }), []);
-  const available = drawing.excerpts;
+  const available = drawing.excerpts, missing = data.excerpts.length - available.length;
   const cue = useMemo(() => ({ from: open?.[2] ?? openingTime(data, data.animation) }), [open]);
   const lanes = <>
     <Lanes drawing={drawing} fenced={data.tokens.length > 0 || data.refused.length > 0} open={open}
@@ -35,7 +35,7 @@ function Embedded({ data }: { data: Data }) {
       <label class="excerpts">Show messages: <select value={index} onChange={(e) => setIndex(+e.currentTarget.value)}>
         <option value={-1}>choose an election or event</option>
         {available.map((excerpt) => <option value={data.excerpts.indexOf(excerpt)}>{formatInstant(excerpt[1], data.time_of_day, 3)}: {excerpt[4]}</option>)}
-      </select></label>
+      </select>{missing > 0 && ` The messages of ${counted(missing, 'other event')} are not in this page.`}</label>
     )}
   </>;
 }

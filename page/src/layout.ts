@@ -149,15 +149,24 @@ export function layout(drawing: Drawing, width: number): Layout {
   };
 }
 
-/** Return a `ref` for an element, and the element's width, which is 0 until it has been measured. */
+/** The width in pixels of A4 paper within its margins. */
+const PAPER = 680;
+
+/**
+ * Return a `ref` for an element, and the element's width, which is 0 until it has been measured.
+ * Nothing is measured for printing, and a picture that was laid out for a wide screen would have tiny labels on paper.
+ */
 export function useWidth() {
-  const ref = useRef<HTMLDivElement>(null), [width, set] = useState(0);
+  const ref = useRef<HTMLDivElement>(null), [width, set] = useState(0), [isPrinting, setPrinting] = useState(false);
   useLayoutEffect(() => {
     const observer = new ResizeObserver(([entry]) => set(Math.floor(entry.contentRect.width)));
     observer.observe(ref.current!);
-    return () => observer.disconnect();
+    const listening = new AbortController();
+    addEventListener('beforeprint', () => setPrinting(true), { signal: listening.signal });
+    addEventListener('afterprint', () => setPrinting(false), { signal: listening.signal });
+    return () => { observer.disconnect(); listening.abort(); };
   }, []);
-  return [ref, width] as const;
+  return [ref, isPrinting ? PAPER : width] as const;
 }
 
 const decimalStep = (rough: number) => [1, 2, 5, 10].map((factor) => factor * 10 ** Math.floor(Math.log10(rough))).find((step) => step >= rough)!;

@@ -18,6 +18,7 @@ import pytest
 from nbformat.v4 import new_code_cell, new_markdown_cell, new_notebook, new_output
 
 from analysis.examples import split_brain
+from analysis.render import Answer, Column, Table, html
 from tests.e2e.browsing import Page
 from tests.support.paths import ROOT
 
@@ -25,6 +26,9 @@ pytestmark = [pytest.mark.slow, pytest.mark.browser]
 
 SHOW_RESULT = "import leadersim\nleadersim.examples.split_brain()"
 TOKEN = "test"
+CARD = html.card(
+    Answer("Costs $5 to $10", figures=[Table([Column("availability", short_title="avail.")], [["99%"]])])
+)
 SERVER_OPTIONS = (
     "--no-browser",
     "--allow-root",
@@ -131,7 +135,8 @@ def test_a_timeline_survives_a_change_of_theme(browser: Any, address: str, home:
     """JupyterLab does not lay out what is out of sight, so a timeline cannot measure itself then."""
     notebook = home / "trusted.ipynb"
     long_cells = [new_markdown_cell("A paragraph.\n\n" * 40) for _ in range(8)]
-    write_notebook(notebook, new_code_cell(SHOW_RESULT), *long_cells)
+    show_card = f"import IPython\ndisplay(IPython.display.HTML({CARD + '<p>$x$</p>'!r}))\n"
+    write_notebook(notebook, new_code_cell(show_card + SHOW_RESULT), *long_cells)
     lab = Lab(browser, address, notebook)
     frame = lab.page.locator(".leadersim iframe")
 
@@ -140,6 +145,10 @@ def test_a_timeline_survives_a_change_of_theme(browser: Any, address: str, home:
     frame.content_frame.locator(".lanes > svg").wait_for()
     lab.until(lambda: lab.describe_timeline() == {"fits": True, "scheme": "light"})
     assert not lab.page.locator(".static-timeline").is_visible()
+
+    # MathJax typesets the formula that follows a card, but not the dollar signs within it.
+    lab.page.locator("p mjx-container").wait_for()
+    assert lab.page.locator(".leadersim h3").first.inner_text().startswith("Costs $5 to $10")
 
     # Behind another tab.
     lab.execute("launcher:create")
@@ -160,8 +169,10 @@ def test_an_untrusted_notebook_shows_a_static_timeline(browser: Any, address: st
     """JupyterLab does not trust outputs that somebody else saved, and removes their frames and scripts."""
     notebook = home / "untrusted.ipynb"
     saved = new_output("display_data", {"text/html": split_brain()._repr_html_()})
-    write_notebook(notebook, new_code_cell(SHOW_RESULT, outputs=[saved]))
-    card = Lab(browser, address, notebook).page.locator(".leadersim")
+    other = new_output("display_data", {"text/html": CARD})
+    write_notebook(notebook, new_code_cell(SHOW_RESULT, outputs=[saved, other]))
+    cards = Lab(browser, address, notebook).page.locator(".leadersim")
+    card = cards.first
     timeline = card.locator(".static-timeline pre")
     timeline.wait_for()
 
@@ -170,3 +181,4 @@ def test_an_untrusted_notebook_shows_a_static_timeline(browser: Any, address: st
     assert "split brain" in timeline.inner_text()
     assert card.locator(".conclusion").is_visible()
     assert "leader-lanes" not in card.inner_text()  # the source of the frame must not appear as text
+    assert cards.nth(1).locator("th").first.inner_text() == "availability"  # styles are removed too

@@ -10,7 +10,9 @@ import pytest
 
 from analysis.examples import split_brain
 from analysis.gathering import gather
-from analysis.report.page import report
+from analysis.render import Answer, Finding, NextStep, html
+from analysis.report.incident import IncidentAnalysis
+from analysis.report.page import of_only_run, report
 from leadersim import compare, run
 from sim.trace.records import RunStarted, Violated
 from tests.e2e.browsing import Page
@@ -206,6 +208,96 @@ def test_a_phone_shows_a_legible_table_in_place_of_the_plot(browser: Any, compar
     page.locator("details").evaluate_all("all => all.forEach((details) => { details.open = true; })")
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
     assert opened.complaints == []
+
+
+# The browser draws and hits a clipped line only within the shape that its `clip-path` refers to.
+COUNT_UNCLIPPED = """diagram => {
+  diagram.scrollIntoView({ block: 'center' });
+  return [...diagram.querySelectorAll('.message circle')].filter((end) => {
+    const { x, y, width, height } = end.getBoundingClientRect();
+    return document.elementsFromPoint(x + width / 2, y + height / 2).includes(end);
+  }).length;
+}"""
+
+
+def test_two_open_diagrams_each_show_all_their_messages(browser: Any, tmp_path: Path) -> None:
+    """The second has seven lanes, and so is higher than the first, which has three."""
+    crash = {"duration": "2s", "faults": [{"at": "1s", "crash": "leader"}]}
+    runs = [run(crash | {"protocol": {"name": "raft", "nodes": nodes}}) for nodes in (3, 7)]
+    (tmp_path / "two.html").write_text(report([gather([each]) for each in runs]))
+    opened = Report(browser, (tmp_path / "two.html").as_uri())
+    for section in opened.page.locator("section.leadersim").all():
+        section.get_by_label("Show messages").select_option(index=1)  # the first election
+        section.locator(".message").first.wait_for(state="attached")
+    first, second = opened.page.get_by_role("group", name="Messages", exact=True).all()
+    ids = opened.page.locator("[id]").evaluate_all("all => all.map((element) => element.id)")
+
+    for diagram, nodes in ((first, 3), (second, 7)):
+        assert diagram.evaluate(COUNT_UNCLIPPED) == diagram.locator(".message circle").count() >= nodes
+    assert len(ids) == len(set(ids))
+    assert opened.complaints == []
+
+
+def test_the_folded_rows_and_the_table_of_a_phone_mark_split_brain(browser: Any, comparison: str) -> None:
+    """A lease cannot have split brain under a pause, because its holder checks its clock on resuming."""
+    page = Page(browser, comparison, viewport={"width": 390, "height": 844}, is_mobile=True).page
+    page.get_by_text("The worst run of each other row").click()
+    paused = page.locator("summary", has_text="The leader pauses")
+    red = page.locator(".band.split-brain .cap").first.evaluate("cap => getComputedStyle(cap).fill")
+    counts = page.locator("td:visible", has_text="/3").evaluate_all(
+        "all => all.map((cell) => [cell.textContent, getComputedStyle(cell).color])"
+    )
+
+    assert "split brain" in paused.filter(has_text="zookeeper").inner_text()
+    assert "split brain" not in paused.filter(has_text="lease").inner_text()
+    assert {text == "0/3" for text, _ in counts} == {True, False}
+    assert all((color == red) == (text != "0/3") for text, color in counts)
+
+
+def preview_print(page: Any) -> None:
+    page.evaluate("dispatchEvent(new Event('beforeprint'))")
+    page.set_viewport_size({"width": 680, "height": 1000})  # A4 within its margins
+    page.emulate_media(media="print")
+
+
+def test_a_printed_comparison_has_its_numbers_and_legible_labels(browser: Any, comparison: str) -> None:
+    page = Page(browser, comparison, viewport={"width": 1280, "height": 800}).page
+    lanes = page.locator(".lanes > svg").first
+    lanes.wait_for()
+    preview_print(page)
+
+    assert page.locator("th:visible", has_text="downtime").count() > 0
+    assert "--protocol lease" in page.locator("main").inner_text()
+    assert page.locator("img:visible").count() == 0
+    assert lanes.evaluate("svg => svg.getScreenCTM().a") == pytest.approx(1, abs=0.05)
+
+    page.evaluate("dispatchEvent(new Event('afterprint'))")
+    assert page.locator("details[open] > summary").all_text_contents() == ["The plot"]
+
+
+def test_a_printed_explanation_has_the_seed_and_the_replay_command(browser: Any, tmp_path: Path) -> None:
+    result = run({"duration": "1s", "protocol": "raft"}, seed=4)
+    analysis = IncidentAnalysis(Finding("fault-missed", {"fault": "a crash"}), "", [], [], [], [])
+    answer = of_only_run(gather([result]), analysis)
+    assert answer is not None
+    (tmp_path / "incident.html").write_text(html.page([answer]))
+    page = Page(browser, (tmp_path / "incident.html").as_uri()).page
+    assert result.replay not in page.locator("main").inner_text()
+    preview_print(page)
+    printed = page.locator("main").inner_text()
+
+    assert "; seed 4" in printed
+    assert "election time" in printed
+    assert result.replay in printed
+
+
+def test_no_line_ends_within_an_option(browser: Any, tmp_path: Path) -> None:
+    answer = Answer(steps=[NextStep("replay", command="leadersim run" + " --set a=1" * 40)])
+    (tmp_path / "command.html").write_text(html.page([answer]))
+    page = Page(browser, (tmp_path / "command.html").as_uri(), viewport={"width": 390, "height": 844}).page
+    lines = page.get_by_text("--set").evaluate_all("all => all.map((each) => each.getClientRects().length)")
+
+    assert set(lines) == {1}
 
 
 def test_the_lanes_show_a_crash_of_the_store_and_the_end_of_the_scenario(

@@ -1,6 +1,6 @@
 """The lanes: one row per node over time.
 
-`data` computes what is drawn, `messages` adds the messages of a close-up, and `element` renders both as HTML.
+`data` computes what is drawn, `close_up` chooses the messages to show, and `element` renders both as HTML.
 """
 
 from analysis.render.lanes.data import (

@@ -28,7 +28,8 @@ HOSTILE = [
     '"><img src=x onerror=alert(1)>',
     "</title></pre></code>",
     "a | b \\| c",
-    "*a* _b_ `c` ~~d~~",
+    "*a* _b_ ~~d~~",
+    "a `b",
     "[a](https://example.com) ![b](c)",
     "&amp; &#60;",
     "# a",
@@ -95,6 +96,38 @@ def test_foreign_text_never_becomes_markup(form: str, text: str) -> None:
 
     assert hostile.tags == harmless.tags
     assert hostile.text == harmless.text.replace("HARMLESS", text)
+
+
+@pytest.mark.parametrize("form", RENDERERS)
+def test_backticks_in_sentences_mark_code(form: str) -> None:
+    sentence = "Set `a <b> *c*` now."
+    answer = Answer(
+        blocks=[Paragraph(sentence), Table([Column(), Column(has_code=True)], [["name", sentence]])],
+        conclusion=Conclusion("fail", "FAILED", sentence),
+        steps=[NextStep("next", sentence)],
+    )
+    parsed = Parsed(RENDERERS[form](answer))
+
+    assert parsed.text.count("Set a <b> *c* now.") == parsed.tags.count(("code",)) == 4
+
+
+@pytest.mark.parametrize("form", RENDERERS)
+def test_backticks_in_titles_descriptions_and_cells_stay(form: str) -> None:
+    text = "ran `kill`"
+    table = Table([Column(text), Column()], [[text, text]])
+    parsed = Parsed(RENDERERS[form](Answer(text, [Paragraph(text)], [Section(text, [table])])))
+
+    assert ("code",) not in parsed.tags
+    assert parsed.text.count(text) >= 6
+
+
+def test_dollar_signs_begin_no_mathematics_in_markdown() -> None:
+    """GitHub's documentation says to put a span around each. Other renderers need a backslash."""
+    text = "from $5 to 9$"
+    answer = Answer(text, [Paragraph(text)], [Section(text, [Paragraph(text)], folded=True)])
+
+    assert markdown.render(Answer(text)).count("\\$") == 2
+    assert from_markdown(answer).count("from <span>$</span>5 to 9<span>$</span>") == 4
 
 
 def test_a_line_break_ends_no_row_of_a_table() -> None:

@@ -10,8 +10,10 @@ from pathlib import Path
 
 import pytest
 
+from analysis import plots
 from analysis.examples import nothing_happened, split_brain, three_elections
 from analysis.measures.metrics import format_metric
+from analysis.render.lanes import close_up
 from analysis.render.lanes.element import element
 from analysis.report.page import report
 from analysis.result import Result
@@ -47,7 +49,7 @@ def test_a_report_has_the_verdict_the_evidence_and_the_replay_command(result: Re
     assert f'class="conclusion {result.verdict.status}"' in page
     assert "gaps.claimed.longest" in page
     assert result.replay.startswith("leadersim run leader-crash --seed 1 --set ")
-    assert result.replay in page
+    assert result.replay in re.sub("<[^>]+>", "", page)
     assert result.digest in page
 
 
@@ -124,7 +126,7 @@ def test_a_report_opens_with_the_lanes_and_the_first_failover() -> None:
     found = run("leader-crash")
     page = report([found])
     (data,) = viewer_data(page)
-    ((index, messages),) = data["messages"]
+    (index, messages), _ = data["messages"]
     parts = ["</h1>", "<leader-lanes>", 'class="conclusion', "n5 crashed", "election time</th>", "<details>"]
 
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
@@ -151,6 +153,59 @@ def test_the_election_that_violated_an_invariant_is_shown() -> None:
     assert found.close_up["excerpts"][0][0] == 2
 
 
+def crashing_leaders(duration: str, *times: str) -> dict[str, object]:
+    """Return a scenario in which Raft elects a leader at the start, and another after each of these times."""
+    faults = [{"at": at, "crash": "leader", "for": "500ms"} for at in times]
+    return {"warm_up": "0s", "duration": duration, "protocol": {"name": "raft", "nodes": 3}, "faults": faults}
+
+
+def test_a_replay_gives_every_election_the_messages_of_a_full_trace(tmp_path: Path) -> None:
+    scenario = crashing_leaders("4s", "1s", "3s")
+    run(scenario).write(tmp_path)
+    (saved,) = viewer_data(report(read(tmp_path)))
+    (traced,) = viewer_data(report(run(scenario, trace="full")))
+
+    assert [index for index, _ in saved["messages"]] == [0, 1, 2]
+    assert saved["messages"] == traced["messages"]
+
+
+def test_a_long_run_is_replayed_only_near_its_first_failover(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Two followers answer 20 heartbeats a second, so 400 messages take 5 s."""
+    monkeypatch.setattr(close_up, "REPLAYED_MESSAGES", 400)
+    scenario = crashing_leaders("20s", "1s", "3s", "18s")
+
+    assert [index for index, _ in run(scenario).close_up["excerpts"]] == [1, 0, 2]
+    assert [index for index, _ in run(scenario, trace="full").close_up["excerpts"]] == [1, 0, 2, 3]
+
+
+def test_a_page_that_is_full_keeps_the_first_failover(monkeypatch: pytest.MonkeyPatch) -> None:
+    monkeypatch.setattr(close_up, "ELECTION_MESSAGES", 1)
+
+    assert [index for index, _ in run(crashing_leaders("4s", "1s", "3s")).close_up["excerpts"]] == [1]
+
+
+def test_an_election_that_begins_split_brain_before_any_outage_is_shown() -> None:
+    """The Sentinels promote a replica at 16 s, while the old primary still serves its client."""
+    (data,) = viewer_data(report(run("sentinel-partition")))
+    ((index, messages),) = data["messages"]
+    elected_us = data["excerpts"][index][1]
+
+    assert elected_us < data["outages"][0][0]
+    assert messages
+    assert data["animation"]["from"] < elected_us < data["animation"]["to"]
+
+
+def test_only_a_picture_that_lacks_glyphs_warns_of_them(recwarn: pytest.WarningsRecorder) -> None:
+    """A browser sets the text of an SVG in its own fonts, whereas a PNG has those of matplotlib."""
+    faults = [{"at": "1s", "crash": "leader", "description": "停止 हिन्दी"}]
+    found = run(crashing_leaders("2s") | {"faults": faults})
+
+    report(found)
+    assert [str(warning.message) for warning in recwarn] == []
+    with pytest.warns(UserWarning, match="Glyph|natively"):
+        plots.render(lambda: plots.failover_phases(found), "png")
+
+
 def test_a_saved_result_shows_the_same_messages(tmp_path: Path) -> None:
     """What was magnified stays, also where the trace has no messages."""
     found = run("leader-crash", overrides=SHORT)
@@ -175,7 +230,7 @@ def test_a_saved_close_up_that_does_not_fit_is_left_out(level: Level, saved: obj
     found = read(tmp_path)
     assert isinstance(found, Result)
 
-    assert "<leader-lanes>" in element(found.metrics, found.close_up, every_excerpt=level == "full")
+    assert "<leader-lanes>" in element(found.metrics, found.close_up)
 
 
 def test_run_in_which_nothing_happened_has_a_report() -> None:
