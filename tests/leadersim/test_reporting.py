@@ -103,7 +103,7 @@ def test_report_of_many_runs_is_in_order_of_importance(saved: Path) -> None:
     ]
 
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
-    assert f"<h2>The worst run</h2>\n<p>raft, seed {worst['seed']}</p>" in page
+    assert f"<h2>The worst run</h2>\n<h3>raft, seed {worst['seed']}</h3>" in page
 
 
 @pytest.mark.slow
