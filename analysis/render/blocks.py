@@ -1,9 +1,12 @@
-"""The parts of an `Answer`. They hold plain text, which each renderer escapes, wraps and aligns."""
+"""The parts of an `Answer`. They hold plain text, which each renderer escapes, wraps and aligns.
+
+What is slow to make and is shown only in HTML is held as a function, so that no other format pays for it.
+"""
 
 from __future__ import annotations
 
-from collections.abc import Mapping, Sequence
-from dataclasses import dataclass, field
+from collections.abc import Callable, Mapping, Sequence
+from dataclasses import dataclass
 from typing import Any, Literal
 
 from analysis.measures.metrics import Metrics
@@ -14,7 +17,7 @@ MARKS = ("*", "†", "‡")
 
 @dataclass(frozen=True, slots=True)
 class Paragraph:
-    """Whole sentences. A `minor` paragraph is printed faintly."""
+    """Whole sentences, with code between backticks. A `minor` paragraph is printed faintly."""
 
     text: str
     minor: bool = False
@@ -42,6 +45,7 @@ class Column:
         short_title: The heading for a terminal that is too narrow, if there is a shorter one.
         importance: If it is a number, a terminal that is still too narrow leaves the column out, beginning
             with the least important.
+        has_code: Whether its cells mark code with backticks. Other cells may hold a user's words.
     """
 
     title: str = ""
@@ -50,6 +54,13 @@ class Column:
     shared_title: tuple[str, str] | None = None
     short_title: str = ""
     importance: int | None = None
+    has_code: bool = False
+
+
+class Alarming(str):
+    """The text of a cell that reports split brain or a late write. Pages and plots show it in red."""
+
+    __slots__ = ()
 
 
 @dataclass(frozen=True, slots=True)
@@ -79,30 +90,41 @@ class Lanes:
 
     Attributes:
         metrics: The metrics of the run.
-        close_up: The messages that a page can show, as in `Result.close_up`.
+        close_up: Returns the messages that a page can show, as `Result.close_up` does. Without it, a page has
+            those of the run's own trace.
         with_faults: Whether a terminal also shows a row and a legend for the faults.
     """
 
     metrics: Metrics
-    close_up: Mapping[str, Any] = field(default_factory=dict)
+    close_up: Callable[[], Mapping[str, Any]] = dict
     with_faults: bool = False
 
 
 @dataclass(frozen=True, slots=True)
 class Plot:
-    """A figure as SVG. Only HTML shows it."""
+    """A figure, which `draw` returns as SVG. Only HTML shows it."""
 
     title: str
-    svg: bytes
+    draw: Callable[[], bytes]
 
 
 @dataclass(frozen=True, slots=True)
 class Section:
-    """Blocks under a heading. A page shows a `folded` section only when the reader opens it."""
+    """Blocks under a heading.
+
+    Attributes:
+        title: The heading.
+        blocks: The contents.
+        folded: Whether a page shows the contents only when the reader opens them.
+        is_printed: Whether a page opens them for printing.
+        alarm: A few words that a page shows in red beside the heading, such as "split brain 3.5 s".
+    """
 
     title: str
     blocks: Sequence[Block]
     folded: bool = False
+    is_printed: bool = False
+    alarm: str = ""
 
 
 Block = Paragraph | Code | Table | Lanes | Plot | Section
