@@ -17,8 +17,9 @@ from itertools import chain, count, islice
 from math import comb, inf
 
 from analysis.confidence import is_rarer
-from analysis.render import Finding
 from leadersim._cases.editing import Case, put
+from leadersim._explain.acceptance import is_advisable
+from leadersim._explain.costs import measure_costs
 from leadersim._explain.failure import FailureSignature
 from leadersim._explain.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim._explain.injected import (
@@ -28,19 +29,9 @@ from leadersim._explain.injected import (
     room_to_shift,
     without_injected,
 )
-from leadersim._explain.mitigations import (
-    FENCING,
-    UNSAFE_SETTINGS,
-    WEAK_SCENARIO,
-    Mitigation,
-    choose_stretch,
-    list_findings_without_allowances,
-    measure_costs,
-    mitigations,
-)
+from leadersim._explain.mitigations import FENCING, Mitigation, choose_stretch, mitigations
 from leadersim._explain.stretching import stretch_faults
 from leadersim._run.loading import from_dict
-from leadersim._run.single import rerun
 from leadersim._sweep.pools import Pool
 from sim.errors import UserError
 from sim.kernel.run_limits import work_s
@@ -359,19 +350,6 @@ class _Reruns:
         return [self._with_seed(case, seed) for seed in islice(seeds, wanted)]
 
 
-def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case: Case) -> bool:
-    """Return whether a run has neither the failure nor anything else that speaks against its settings."""
-    if not signature.is_absent(case):
-        return False
-    findings = list_findings_without_allowances(rerun(case, case["seed"], "digest"))
-    return not any(_speaks_against(finding) for finding in findings if finding.code not in tolerated)
-
-
-def _speaks_against(finding: Finding) -> bool:
-    """Return whether a finding keeps settings from being recommended, even if the scenario expects it."""
-    return finding.verdict != "pass" or finding.code in (*WEAK_SCENARIO, *UNSAFE_SETTINGS)
-
-
 def _depends_on_environment(reruns: _Reruns, case: Case, irrelevant: frozenset[int]) -> bool:
     """Return whether the failure is gone without all settings of the environment.
 
@@ -527,11 +505,11 @@ def _try_mitigations(
             continue
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation.settings == FENCING else tolerated
-        is_advisable = partial(_is_advisable, reruns.signature, allowed)
+        passes = partial(is_advisable, reruns.signature, allowed)
         likely_end_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
         own_end_s = likely_end_s if mitigation.is_likely else end_s
         try:
-            runs = reruns.runs_without_failure(changed(case, *mitigation.settings), is_advisable, own_end_s)
+            runs = reruns.runs_without_failure(changed(case, *mitigation.settings), passes, own_end_s)
         except Exception:  # the setting is refused, or the protocol raises with it
             runs = 0
         if runs is None:
@@ -567,13 +545,13 @@ def _find_improvements(
 ) -> dict[Mitigation, tuple[int, int]]:
     """Return the changes that make the failure much rarer, other than by outlasting its faults."""
     scenario = from_dict(case)
-    is_advisable = partial(_is_advisable, reruns.signature, tolerated)
+    passes = partial(is_advisable, reruns.signature, tolerated)
     found = {}
     for change in reversed(tried):  # the largest changes come last, and are the likeliest to help
         with suppress(Exception):  # the setting is refused, or the protocol raises with it
             if work_s() > end_s or choose_stretch(change, scenario, needed) > 1:
                 continue
-            if counts := reruns.measure_improvement(changed(case, *change.settings), is_advisable, end_s):
+            if counts := reruns.measure_improvement(changed(case, *change.settings), passes, end_s):
                 found[change] = counts
     ranked = sorted(found, key=lambda change: Fraction(*found[change]))
     return {measure_costs(change, scenario): found[change] for change in ranked}

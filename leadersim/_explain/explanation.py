@@ -16,6 +16,7 @@ from leadersim._arguments import Overrides, Source, checked
 from leadersim._cases.editing import Case
 from leadersim._explain import screen
 from leadersim._explain.ablation import diagnose
+from leadersim._explain.acceptance import tolerated_findings
 from leadersim._explain.blame import blame_for
 from leadersim._explain.failure import (
     FailureSignature,
@@ -24,7 +25,7 @@ from leadersim._explain.failure import (
     signature_of,
     signature_of_exception,
 )
-from leadersim._explain.mitigations import likely_mitigations, tolerated_findings
+from leadersim._explain.mitigations import likely_mitigations
 from leadersim._explain.screen import Explained
 from leadersim._explain.story import story_of
 from leadersim._run.loading import from_dict, load

@@ -13,16 +13,13 @@ from math import ceil, inf
 from operator import attrgetter
 from typing import Any, Protocol, runtime_checkable
 
-from analysis.formatting import format_duration, format_seconds
+from analysis.formatting import format_duration
 from analysis.measures.outage_reasons import OutageReason
-from analysis.render import Finding, Severity
-from analysis.render.downtime import NOTABLE
 from analysis.result import Result
 from leadersim._explain.injected import injected_faults
 from leadersim._run.loading import find_impatient_clients, list_broken_rules, load
 from leadersim._run.rules import as_settings
-from leadersim._run.single import run
-from leadersim._run.trials import deposing_ns, median_failover_s, timeout_ns
+from leadersim._run.trials import timeout_ns
 from protocols.api import (
     SECOND,
     Assumptions,
@@ -60,11 +57,11 @@ class Mitigation:
         cost: The drawback of the change, in words. It includes the failover times, once they are measured.
         delays_failover: Whether it lengthens a timeout.
         hastens_failover: Whether it shortens a timeout.
-        remaining: The titles of the harms that the user's run still has with it. `priced` finds them.
+        remaining: The titles of the harms that the user's run still has with it. `measure_costs` finds them.
         outage_s: The longest outage of that run, in seconds, among those that ended.
         is_likely: Whether it suits what happened so well that it is tried even if time is short.
         failover_s: The median failover time after a failure of the leader's machine, in seconds, without and
-            with the change. It is None until `priced` has measured it.
+            with the change. It is None until `measure_costs` has measured it.
         remark: A sentence that says why it changes a setting that the user might not expect, or "".
         is_default: Whether it returns a parameter to its default.
     """
@@ -108,30 +105,21 @@ _OUTLASTING_MAX = 16
 """The highest factor that is tried against a long fault. Nobody would accept a still slower failover."""
 _TIMEOUTS_PER_RUN = 4
 """How often such a timeout must fit into the run. One that has no time to expire would pass untested."""
-WEAK_SCENARIO = (
-    "fault-without-effect",
-    "first-leader-late",
-    "ended-too-early",
-    "nothing-written",
-)
-"""The findings that a scenario tests too little. A setting that brings one about may only evade the test."""
-UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
-"""The broken rules with which settings are not recommended, even if no run shows harm."""
 _SHORTER = (HALF, 0.7)
 _FAR_SHORTER = (0.25, HALF, 0.7)
 """The factors by which timers are shortened together, in a moderate and then in a drastic attempt."""
-_UNKNOWN = "not known"
+UNKNOWN_COST = "not known"
 _GIVES_UP_SOONER = "a healthy leader steps down after a shorter loss of contact"
 _SHORTER_LEASE = "the holder treats its lease as valid for a shorter time"
 _INTERVALS = ("renewal", "heartbeat", "poll")
 """The kinds of the parameters that say how often a message is sent."""
 STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
     # The kind, the factor and the cost, the cheapest first. A flag or text declares its own change and cost.
-    ("validity", 1, _UNKNOWN),
+    ("validity", 1, UNKNOWN_COST),
     ("renewal", HALF, "more messages"),
     ("heartbeat", HALF, "more messages"),
     ("poll", HALF, "more messages"),
-    ("safeguard", 1, _UNKNOWN),
+    ("safeguard", 1, UNKNOWN_COST),
     ("renew_deadline", HALF, _GIVES_UP_SOONER),
     ("election_timeout", HALF, "a leader that is merely slow is replaced sooner"),
     ("lease", HALF, _GIVES_UP_SOONER),
@@ -210,51 +198,6 @@ def _measure_growth(old: Any, new: Any) -> int:
     return growth
 
 
-def measure_costs(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
-    """Return a mitigation with the harm that it leaves in the scenario's run, and with its measured costs."""
-    changed = load(scenario, mitigation.settings)
-    mitigation = _with_cost_of_timeouts(mitigation, scenario, changed)
-    try:
-        before = run(scenario, seed=scenario.seed)
-        after = run(changed, seed=scenario.seed)
-    except Exception:  # the protocol raises, so there is no whole run to compare with
-        return mitigation
-    remaining = tuple(finding.title for finding in after.findings if finding.verdict == "fail")
-    cost = mitigation.cost
-    before_s = _measure_whole_downtime_s(before)
-    after_s = _measure_whole_downtime_s(after)
-    if after_s > NOTABLE * before_s + 1:
-        others = "other costs are not known" if cost == _UNKNOWN else cost
-        cost = f"the downtime of this run is {_contrast(after_s, before_s)}; {others}"
-    return replace(mitigation, cost=cost, remaining=remaining, outage_s=after.metrics["longest_outage"] or 0)
-
-
-def _measure_whole_downtime_s(result: Result) -> float:
-    """Return the downtime, including any that a longer timeout has pushed beyond the `duration`."""
-    return (result.metrics["downtime"] or 0) + result.metrics.facts.downtime_after_end_ns / SECOND
-
-
-def _with_cost_of_timeouts(mitigation: Mitigation, scenario: Scenario, changed: Scenario) -> Mitigation:
-    """Return a mitigation with what trials show its longer or shorter timeouts to cost."""
-    if mitigation.delays_failover:
-        before_s = median_failover_s(scenario)
-        after_s = median_failover_s(changed)
-        if before_s is not None and after_s is not None:
-            cost = f"the median failover after a machine failure takes {_contrast(after_s, before_s)}"
-            return replace(mitigation, cost=cost, failover_s=(before_s, after_s))
-    elif mitigation.hastens_failover and not scenario.protocol.spec.is_hosted:  # its trials take too long
-        before_ns = deposing_ns(scenario, {"pause": "leader"})
-        after_ns = deposing_ns(changed, {"pause": "leader"})
-        if before_ns is not None and after_ns is not None and after_ns < before_ns:
-            times = f"{format_duration(after_ns)} instead of {format_duration(before_ns)}"
-            return replace(mitigation, cost=f"a pause of about {times} is enough to depose a leader")
-    return mitigation
-
-
-def _contrast(after_s: float, before_s: float) -> str:
-    return f"{format_seconds(after_s)} instead of {format_seconds(before_s)}"
-
-
 def _repairs(protocol: ProtocolBlock) -> Iterator[Mitigation]:
     """Yield a value for each parameter with which fewer of the rules that need `unsafe: true` are broken.
 
@@ -285,11 +228,11 @@ def _change_to(parameters: Any, field: Field[Any], new: Any) -> Mitigation:
     if declared and new == declared[0]:
         return Mitigation(settings, declared[1])
     if not (kind and old and new):  # a timer of 0 is off, or is derived from another
-        return Mitigation(settings, _UNKNOWN)
+        return Mitigation(settings, UNKNOWN_COST)
     if kind in _INTERVALS and new < old:
         return Mitigation(settings, "more messages")
     if field not in timeout_fields(parameters):
-        return Mitigation(settings, _UNKNOWN)
+        return Mitigation(settings, UNKNOWN_COST)
     if new > old:
         return _delaying(settings, is_likely=False)
     return Mitigation(settings, _GIVES_UP_SOONER, hastens_failover=True)
@@ -304,7 +247,7 @@ def _fixes(scenario: Scenario) -> Iterator[Mitigation]:
         if timeouts & rule.fix.keys():
             yield _delaying(settings, is_likely=True)
         elif settings:
-            yield Mitigation(settings, _UNKNOWN, is_likely=True)
+            yield Mitigation(settings, UNKNOWN_COST, is_likely=True)
 
 
 def _more_patience(scenario: Scenario) -> Iterator[Mitigation]:
@@ -345,7 +288,7 @@ def _candidates(parameters: Any) -> Iterator[tuple[Field[Any], Any, str]]:
         # Only the units are known. A name such as `ttl` is no evidence of what a change costs.
         for field in timeout_fields(parameters):
             for factor in (HALF, 2):
-                yield field, _scaled(parameters, field, factor), _UNKNOWN
+                yield field, _scaled(parameters, field, factor), UNKNOWN_COST
 
 
 def _list_effective(parameters: Any, kind: ParameterKind) -> list[Field[Any]]:
@@ -622,36 +565,7 @@ def _wider_margins(scenario: Scenario, drift_ppm: int) -> Iterator[Mitigation]:
                 break
 
 
-# What is accepted and safe --------------------------------------------------------------------------
-
-
-def list_findings_without_allowances(result: Result) -> list[Finding]:
-    """Return the findings that a run would have without `>= 0`, which hides what the run left unknown."""
-    limits = [condition for condition in result.expect or () if not condition.allows_any]
-    return replace(result, expect=limits).findings
-
-
-def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
-    """Return the codes of the findings that do not count against a mitigation, which cannot prevent them.
-
-    `explained` is the metric of the finding that it has to prevent.
-    """
-    found = list_findings_without_allowances(incident)
-    tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
-    codes = {finding.code for finding in found}
-    tolerated |= codes & {*WEAK_SCENARIO, *UNSAFE_SETTINGS}
-    if explained != "longest_outage":  # a write that is still on its way may be the very harm
-        tolerated.discard("stale-writes-pending")
-    if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
-        tolerated.update(["not-recovered", "outages-recurring"])
-    if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
-        tolerated.update([*WEAK_SCENARIO, "fault-missed"])
-    if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
-        # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
-        tolerated |= codes & {"split-brain"}
-    if incident.verdict.ok and explained != "longest_outage":  # the scenario may demand the very harm
-        tolerated |= {"expectation-failed", "expectation-undecided", "nothing-to-time", "precondition-failed"}
-    return frozenset(tolerated)
+# Which values are allowed ---------------------------------------------------------------------------
 
 
 def _count_broken_rules(spec: ProtocolSpec, parameters: Any) -> int:

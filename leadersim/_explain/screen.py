@@ -28,9 +28,10 @@ from analysis.report.incident import IncidentAnalysis
 from analysis.result import Result
 from analysis.summary.conclusion import NOTHING_UNSAFE
 from leadersim._explain.ablation import Ablation, Diagnosis
+from leadersim._explain.acceptance import WEAK_SCENARIO
 from leadersim._explain.blame import Blame
 from leadersim._explain.injected import InjectedFault
-from leadersim._explain.mitigations import FENCING, WEAK_SCENARIO, Mitigation
+from leadersim._explain.mitigations import FENCING, Mitigation
 from leadersim._explain.step import ChainStep
 from leadersim._explain.story import Story
 from leadersim._run.rules import as_settings

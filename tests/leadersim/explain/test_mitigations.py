@@ -11,7 +11,8 @@ import pytest
 
 import leadersim
 from leadersim import explain, run
-from leadersim._explain.mitigations import Mitigation, likely_mitigations, measure_costs, mitigations
+from leadersim._explain.costs import measure_costs
+from leadersim._explain.mitigations import Mitigation, likely_mitigations, mitigations
 from leadersim._run.loading import from_dict
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols import registry

@@ -1,0 +1,64 @@
+"""Decides whether a run with a mitigation is good enough to recommend that mitigation."""
+
+from __future__ import annotations
+
+from collections.abc import Collection
+from dataclasses import replace
+
+from analysis.render import Finding, Severity
+from analysis.result import Result
+from leadersim._cases.editing import Case
+from leadersim._explain.failure import FailureSignature
+from leadersim._run.single import rerun
+
+WEAK_SCENARIO = (
+    "fault-without-effect",
+    "first-leader-late",
+    "ended-too-early",
+    "nothing-written",
+)
+"""The findings that a scenario tests too little. A setting that brings one about may only evade the test."""
+UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
+"""The broken rules with which settings are not recommended, even if no run shows harm."""
+
+
+def is_advisable(signature: FailureSignature, tolerated: Collection[str], case: Case) -> bool:
+    """Return whether a run has neither the failure nor anything else that speaks against its settings."""
+    if not signature.is_absent(case):
+        return False
+    findings = _list_findings_without_allowances(rerun(case, case["seed"], "digest"))
+    return not any(_speaks_against(finding) for finding in findings if finding.code not in tolerated)
+
+
+def _speaks_against(finding: Finding) -> bool:
+    """Return whether a finding keeps settings from being recommended, even if the scenario expects it."""
+    return finding.verdict != "pass" or finding.code in (*WEAK_SCENARIO, *UNSAFE_SETTINGS)
+
+
+def _list_findings_without_allowances(result: Result) -> list[Finding]:
+    """Return the findings that a run would have without `>= 0`, which hides what the run left unknown."""
+    limits = [condition for condition in result.expect or () if not condition.allows_any]
+    return replace(result, expect=limits).findings
+
+
+def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
+    """Return the codes of the findings that do not count against a mitigation, which cannot prevent them.
+
+    `explained` is the metric of the finding that it has to prevent.
+    """
+    found = _list_findings_without_allowances(incident)
+    tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
+    codes = {finding.code for finding in found}
+    tolerated |= codes & {*WEAK_SCENARIO, *UNSAFE_SETTINGS}
+    if explained != "longest_outage":  # a write that is still on its way may be the very harm
+        tolerated.discard("stale-writes-pending")
+    if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
+        tolerated.update(["not-recovered", "outages-recurring"])
+    if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
+        tolerated.update([*WEAK_SCENARIO, "fault-missed"])
+    if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
+        # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
+        tolerated |= codes & {"split-brain"}
+    if incident.verdict.ok and explained != "longest_outage":  # the scenario may demand the very harm
+        tolerated |= {"expectation-failed", "expectation-undecided", "nothing-to-time", "precondition-failed"}
+    return frozenset(tolerated)
