@@ -4,6 +4,8 @@ Every answer comes from simulation. The scenario is rerun, under the same seeds,
 groups of faults, without each fault class, and with each candidate mitigation. Settings of the environment,
 such as `clocks.drift`, count as faults. No number of runs proves that a failure is gone, so each such result
 comes with the number of runs that did not have it.
+
+The reruns end at the `Cut`. Only a mitigation that has passed them is also run on the whole scenario.
 """
 
 from __future__ import annotations
@@ -18,8 +20,9 @@ from math import comb, inf
 
 from analysis.confidence import is_rarer
 from leadersim._cases.editing import Case, put
-from leadersim._explain.acceptance import is_advisable
+from leadersim._explain.acceptance import NEED_WHOLE_RUN, is_advisable, is_advisable_as_whole
 from leadersim._explain.costs import measure_costs
+from leadersim._explain.cut import Cut
 from leadersim._explain.failure import FailureSignature
 from leadersim._explain.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim._explain.injected import (
@@ -57,6 +60,7 @@ CONFIRMING_FAILURES = 60
 
 That rules out, with 95 % confidence, that more than one in 20 of the failures remain.
 """
+_WHOLE = Cut()
 
 
 @dataclass(frozen=True, slots=True)
@@ -102,6 +106,7 @@ class Diagnosis:
         tried: The candidate mitigations that were tried.
         untried: Those that were not, for lack of time or after two were found.
         shift_ns: By how much, at most, the faults were delayed with other seeds.
+        cut: Where the reruns ended. The faults that it drops are the last of the `ablations`.
     """
 
     signature: FailureSignature
@@ -119,6 +124,7 @@ class Diagnosis:
     tried: tuple[Mitigation, ...]
     untried: tuple[Mitigation, ...]
     shift_ns: int = 0
+    cut: Cut = _WHOLE
 
     @property
     def necessary(self) -> tuple[Ablation, ...]:
@@ -156,18 +162,20 @@ def diagnose(
     pool: Pool | None = None,
     tolerated: Collection[str] = (),
     likely: Sequence[Mitigation] = (),
+    cut: Cut = _WHOLE,
 ) -> Diagnosis:
     """Explain why a test case fails with the given signature.
 
     `budget_s` is the approximate effort, in the seconds of `sim.kernel.run_limits.work_s`. The seeds of each
     variant run in `pool`, which does not affect the result. `tolerated` has the codes of the findings that a
-    mitigation may leave, and `likely` the mitigations that are tried first, beyond the budget.
+    mitigation may leave, and `likely` the mitigations that are tried first, beyond the budget. The reruns
+    end at `cut`.
 
     Raises:
         UserError: The scenario cannot be run.
     """
     end_s = work_s() + budget_s
-    reruns = _Reruns(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
+    reruns = _Reruns(case, cut, signature, budget_s, pool or Pool())
     faults = [fault for fault in injected_faults(case) if not fault.setting]
     ablations = _FaultSearch(reruns, end_s).run(faults)
     left_s = end_s - work_s()
@@ -175,11 +183,15 @@ def diagnose(
         faults = injected_faults(case)
         ablations = _FaultSearch(reruns, work_s() + budget_s).run(faults)
     end_s = work_s() + left_s  # the settings must not displace the other experiments
+    if cut.later:  # every rerun has done without them
+        ablations += (
+            Ablation(tuple(sorted(cut.later)), len(reruns.failing), necessary=False, irrelevant=True),
+        )
     needed = _find_needed(ablations)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
     unexplained = signature.is_bug or not needed
     open_classes = _list_open_classes(case, ablations) if unexplained else []
-    fault_classes, others, untested = _try_fault_classes(reruns, case, open_classes, end_s)
+    fault_classes, others, untested = _try_fault_classes(reruns, cut.apply(case), open_classes, end_s)
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
     candidates = [replace(each, is_likely=True) for each in likely] + mitigations(from_dict(case), needed)
     effective, stopgaps, tried, untried = _try_mitigations(
@@ -204,6 +216,7 @@ def diagnose(
         tried,
         untried,
         reruns.shift_ns,
+        cut,
     )
 
 
@@ -215,13 +228,16 @@ class _Reruns:
     """
 
     def __init__(
-        self, case: Case, signature: FailureSignature, budget_s: float, confirming_s: float, pool: Pool
+        self, whole: Case, cut: Cut, signature: FailureSignature, budget_s: float, pool: Pool
     ) -> None:
         self.signature = signature
-        self._case = case
-        self._confirming_s = confirming_s
+        self.cut = cut
+        self._whole = whole
+        self._confirming_s = budget_s / 12
+        self._whole_runs_s = budget_s / 6
         self._pool = pool
         self._failures_without: dict[frozenset[int], int] = {}
+        case = cut.apply(whole)
         faults = [fault for fault in injected_faults(case) if not fault.setting]
         variants = 3 + len(faults)  # the unchanged scenario, two fault classes, and one for each fault
         start_s = work_s()
@@ -242,7 +258,7 @@ class _Reruns:
                 allowance = SEEDS_MIN
             elif len(self.failing) < 5:
                 allowance = 2
-            if len(self.failing) == FAILURES_WANTED or spent > budget_s * allowance:
+            if len(self.failing) == FAILURES_WANTED or spent > budget_s * 2 / 3 * allowance:
                 break
             self.seeds.append(seed)
             if next(failures):
@@ -252,7 +268,7 @@ class _Reruns:
 
     def _with_seed(self, case: Case, seed: int) -> Case:
         """Return a variant with a seed. Unless that is the user's seed, the faults are also delayed."""
-        if seed == self._case["seed"] or not self.shift_ns:
+        if seed == self._whole["seed"] or not self.shift_ns:
             return {**case, "seed": seed}
         return {**delayed(case, round(self.shift_ns * (seed * _GOLDEN % 1))), "seed": seed}
 
@@ -264,7 +280,7 @@ class _Reruns:
         """Return how many seeds fail without some of the `injected_faults`. Counting may stop at `limit`."""
         if faults in self._failures_without:
             return self._failures_without[faults]
-        outcomes = self._fails(without_injected(self._case, faults), self.seeds)
+        outcomes = self._fails(self.cut.apply(self._whole, faults), self.seeds)
         failures = sum(islice(filter(None, outcomes), limit))
         if failures != limit:
             self._failures_without[faults] = failures
@@ -326,6 +342,27 @@ class _Reruns:
                 return 0
         return wanted
 
+    def judge_rerun(self, tolerated: Collection[str]) -> Callable[[Case], bool]:
+        """Return a function that says whether a rerun, which ends at the cut, speaks for its settings."""
+        if self.cut == _WHOLE:
+            return partial(is_advisable_as_whole, self.signature, tolerated)
+        return partial(is_advisable, self.signature, {*tolerated, *NEED_WHOLE_RUN})
+
+    def judge_whole_runs(self, case: Case, tolerated: Collection[str]) -> Iterator[bool]:
+        """Yield whether each of some runs of a whole variant speaks for its settings.
+
+        The user's seed always runs, and the others as far as the budget allows. Without a cut there are no
+        such runs, because the reruns were whole already.
+        """
+        if self.cut == _WHOLE:
+            return
+        end_s = work_s() + self._whole_runs_s
+        passes = partial(is_advisable_as_whole, self.signature, tolerated)
+        for has_passed in self._pool.map(passes, self._list_trials(case)[: self.runs_needed]):
+            yield has_passed
+            if work_s() > end_s:
+                return
+
     def measure_improvement(
         self, case: Case, passes: Callable[[Case], bool], end_s: float
     ) -> tuple[int, int] | None:
@@ -378,7 +415,10 @@ class _FaultSearch:
 
     def run(self, injected: Sequence[InjectedFault]) -> tuple[Ablation, ...]:
         """Return the ablations of each fault, of each necessary group, and of the other faults together."""
-        singles = [self._ablate({index}) for index, fault in enumerate(injected) if not fault.is_heal]
+        singles = []
+        for index, fault in enumerate(injected):
+            if not fault.is_heal and index not in self._reruns.cut.later:
+                singles.append(self._ablate({index}))
         rest = frozenset(single.faults[0] for single in singles if not single.necessary)
         groups: list[frozenset[int]] = []
         while rest:
@@ -505,13 +545,10 @@ def _try_mitigations(
             continue
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation.settings == FENCING else tolerated
-        passes = partial(is_advisable, reruns.signature, allowed)
+        whole = changed(case, *mitigation.settings)
         likely_end_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
         own_end_s = likely_end_s if mitigation.is_likely else end_s
-        try:
-            runs = reruns.runs_without_failure(changed(case, *mitigation.settings), passes, own_end_s)
-        except Exception:  # the setting is refused, or the protocol raises with it
-            runs = 0
+        runs = _count_cured_runs(reruns, whole, allowed, own_end_s)
         if runs is None:
             untried.append(mitigation)
             continue
@@ -520,7 +557,7 @@ def _try_mitigations(
             continue
         factor = choose_stretch(mitigation, scenario, _find_needed(ablations))
         # An irrelevant fault might do a harm of its own if it were longer.
-        variant = without_injected(changed(case, *mitigation.settings), _find_irrelevant(ablations))
+        variant = reruns.cut.apply(whole, _find_irrelevant(ablations))
         start_s = work_s()
         try:
             is_stopgap = factor > 1 and reruns.fails_if_stretched(variant, factor)
@@ -535,6 +572,17 @@ def _try_mitigations(
     return effective, stopgaps, tuple(tried.values()), tuple(untried)
 
 
+def _count_cured_runs(reruns: _Reruns, whole: Case, tolerated: Collection[str], end_s: float) -> int | None:
+    """Return how many reruns of a changed case passed; 0 if it is no cure, and None if time ran out."""
+    try:
+        runs = reruns.runs_without_failure(reruns.cut.apply(whole), reruns.judge_rerun(tolerated), end_s)
+        if runs and not all(reruns.judge_whole_runs(whole, tolerated)):
+            return 0
+    except Exception:  # the setting is refused, or the protocol raises with it
+        return 0
+    return runs
+
+
 def _find_improvements(
     reruns: _Reruns,
     case: Case,
@@ -545,13 +593,18 @@ def _find_improvements(
 ) -> dict[Mitigation, tuple[int, int]]:
     """Return the changes that make the failure much rarer, other than by outlasting its faults."""
     scenario = from_dict(case)
-    passes = partial(is_advisable, reruns.signature, tolerated)
+    passes = reruns.judge_rerun(tolerated)
     found = {}
     for change in reversed(tried):  # the largest changes come last, and are the likeliest to help
         with suppress(Exception):  # the setting is refused, or the protocol raises with it
             if work_s() > end_s or choose_stretch(change, scenario, needed) > 1:
                 continue
-            if counts := reruns.measure_improvement(changed(case, *change.settings), passes, end_s):
+            whole = changed(case, *change.settings)
+            counts = reruns.measure_improvement(reruns.cut.apply(whole), passes, end_s)
+            if counts is None:
+                continue
+            outcomes = list(reruns.judge_whole_runs(whole, tolerated))
+            if outcomes.count(False) <= outcomes.count(True):
                 found[change] = counts
     ranked = sorted(found, key=lambda change: Fraction(*found[change]))
     return {measure_costs(change, scenario): found[change] for change in ranked}

@@ -20,14 +20,34 @@ WEAK_SCENARIO = (
 """The findings that a scenario tests too little. A setting that brings one about may only evade the test."""
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
 """The broken rules with which settings are not recommended, even if no run shows harm."""
+_UNMET = ("expectation-failed", "expectation-undecided", "nothing-to-time", "precondition-failed")
+"""The findings that a run does not meet the scenario's `expect:` or `preconditions:`."""
+NEED_WHOLE_RUN = (*_UNMET, *WEAK_SCENARIO)
+"""The findings that a cut can bring about. An outage of 1 s misses `availability: ">= 99%"` in 12 s."""
 
 
 def is_advisable(signature: FailureSignature, tolerated: Collection[str], case: Case) -> bool:
     """Return whether a run has neither the failure nor anything else that speaks against its settings."""
-    if not signature.is_absent(case):
-        return False
-    findings = _list_findings_without_allowances(rerun(case, case["seed"], "digest"))
-    return not any(_speaks_against(finding) for finding in findings if finding.code not in tolerated)
+    return _run_if_advisable(signature, tolerated, case) is not None
+
+
+def is_advisable_as_whole(signature: FailureSignature, tolerated: Collection[str], case: Case) -> bool:
+    """Return whether a run that is not cut `is_advisable`, and does not have the outage at another time."""
+    result = _run_if_advisable(signature, tolerated, case)
+    return result is not None and not signature.has_moved(result)
+
+
+def _run_if_advisable(signature: FailureSignature, tolerated: Collection[str], case: Case) -> Result | None:
+    """Run a test case, and return the result unless something in it speaks against its settings."""
+    if signature.is_guaranteed and not signature.is_absent(case):
+        return None
+    result = rerun(case, case["seed"], "digest")
+    if not signature.is_guaranteed and signature.find_in(result) is not None:
+        return None
+    findings = _list_findings_without_allowances(result)
+    if any(_speaks_against(finding) for finding in findings if finding.code not in tolerated):
+        return None
+    return result
 
 
 def _speaks_against(finding: Finding) -> bool:
@@ -60,5 +80,5 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
         # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
         tolerated |= codes & {"split-brain"}
     if incident.verdict.ok and explained != "longest_outage":  # the scenario may demand the very harm
-        tolerated |= {"expectation-failed", "expectation-undecided", "nothing-to-time", "precondition-failed"}
+        tolerated.update(_UNMET)
     return frozenset(tolerated)

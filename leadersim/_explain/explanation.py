@@ -18,6 +18,7 @@ from leadersim._explain import screen
 from leadersim._explain.ablation import diagnose
 from leadersim._explain.acceptance import tolerated_findings
 from leadersim._explain.blame import blame_for
+from leadersim._explain.cut import choose_cut
 from leadersim._explain.failure import (
     FailureSignature,
     finding_to_explain,
@@ -132,8 +133,9 @@ def _explain(loaded: Scenario, case: Case, origin: ReplayCommand, jobs: int | No
         return Explanation(incident, None)
     tolerated = tolerated_findings(incident, finding.metric)
     likely = list(likely_mitigations(incident, loaded))
+    cut = choose_cut(case, signature, incident)
     with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
-        diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated, likely=likely)
+        diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated, likely=likely, cut=cut)
     # A file that expects the harm would fail once it is gone.
     changes = ["expect={}"] if incident.verdict.status == "unsafe_as_expected" else []
     story = story_of(case, signature, diagnosis.irrelevant, diagnosis.causes)

@@ -46,6 +46,8 @@ class FailureSignature:
         period_ns: For an outage, the times between which it must begin. It must also fail the `condition`.
         needs_unfenced: Whether it is a failure only if no store checks fencing tokens.
         stated: All entries of `expect:`, of which one may narrow the `condition`.
+        seed: For an outage, the seed of the user's run.
+        long_outages: How many outages of that run fail the `condition`, within the period or not.
     """
 
     name: str
@@ -56,6 +58,8 @@ class FailureSignature:
     period_ns: tuple[float, float] | None = None
     needs_unfenced: bool = False
     stated: tuple[Expectation, ...] = ()
+    seed: int | None = None
+    long_outages: int = 0
 
     @property
     def is_bug(self) -> bool:
@@ -68,6 +72,11 @@ class FailureSignature:
             and self.condition is None
             and self.name != "stale_write"
         )
+
+    @property
+    def is_guaranteed(self) -> bool:
+        """Whether it is the violation of a property within the protocol's assumptions, which ends a run."""
+        return self.condition is None and not self.beyond_assumptions
 
     def _attempt(self, case: Case) -> Attempt:
         """Run a test case until this property is violated, even if another one is violated first."""
@@ -85,7 +94,7 @@ class FailureSignature:
         A run is no evidence if it raises an exception, if it has the violation beyond the protocol's
         assumptions, or if the property is no longer guaranteed in it.
         """
-        if self.condition is not None or self.beyond_assumptions:
+        if not self.is_guaranteed:
             with suppress(Exception):
                 return self.occurs_at(case) is None
             return False
@@ -99,10 +108,12 @@ class FailureSignature:
 
     def occurs_at(self, case: Case) -> int | None:
         """Run a test case, and return when this failure occurs, in nanoseconds; None if it does not."""
-        if self.condition is None and not self.beyond_assumptions:
+        if self.is_guaranteed:
             return finding.at_ns if (finding := self.finding(case)) else None
-        scenario = load_variant(case)
-        run = simulate(scenario, case["seed"], digest=False)
+        return self.find_in(simulate(load_variant(case), case["seed"], digest=False))
+
+    def find_in(self, run: Run) -> int | None:
+        """Return when this failure occurs in a finished run, unless it `is_guaranteed`."""
         if self.condition is None:
             times = (r.at_ns for r in run.records if type(r) is Violated and r.property == self.name)
             return next(times, None)
@@ -113,6 +124,19 @@ class FailureSignature:
             return None
         check = check_condition(metrics, self.condition, stated=self.stated)
         return run.records[-1].at_ns if check.outcome == "failed" else None
+
+    def has_moved(self, result: Result) -> bool:
+        """Return whether a whole run with the user's seed has as many long outages as the user's own run.
+
+        A setting may turn an outage at 3 s into one at 90 s, which is outside the period but no better.
+        """
+        if self.condition is None or result.seed != self.seed:
+            return False
+        return _count_long(result.metrics.facts.outages, self.condition) >= self.long_outages
+
+
+def _count_long(outages: Sequence[Outage], condition: Expectation) -> int:
+    return sum(not condition.holds(outage.duration_ns / SECOND) for outage in outages)
 
 
 def _outage_at(outages: Sequence[Outage], condition: Expectation, from_ns: float, to_ns: float) -> int | None:
@@ -212,7 +236,14 @@ def signature_of(result: Result, finding: Finding) -> FailureSignature:
     if metric == "longest_outage":
         threshold = finding.fields["threshold"]
         shorter = Expectation(metric, "<", threshold, f"< {threshold}s")
-        return FailureSignature(metric, shorter, period_ns=_period_of_longest(result.metrics.facts.outages))
+        outages = result.metrics.facts.outages
+        return FailureSignature(
+            metric,
+            shorter,
+            period_ns=_period_of_longest(outages),
+            seed=result.seed,
+            long_outages=_count_long(outages, shorter),
+        )
     if not metric:  # the first leader came only after the duration
         return FailureSignature("availability", Expectation("availability", ">", 0, "> 0%"))
     # The violation of `stale_write` has evidence and a time, which the count of stale writes lacks.

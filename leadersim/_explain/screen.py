@@ -102,6 +102,7 @@ class Explained:
             "runs": diagnosis.runs,
             "failures": diagnosis.failures,
             "significant": diagnosis.significant,
+            "cut_at": diagnosis.cut.duration_ns and diagnosis.cut.duration_ns / SECOND,
             "faults": [_ablation_as_dict(ablation, diagnosis.faults) for ablation in diagnosis.ablations],
             "fault_classes": [
                 {"name": fault_class.name, "runs": runs, "text": fault_class.instead}
@@ -311,6 +312,11 @@ def _reruns(explained: Explained) -> Paragraph:
             f" In all runs but the first, the faults were injected up to {shift} later, so that the result "
             "does not depend on their exact timing."
         )
+    if diagnosis.cut.duration_ns is not None:
+        text += (
+            f" The reruns covered only the first {format_duration(diagnosis.cut.duration_ns)}, because the "
+            "problem was over by then. Settings that helped were also checked on the whole scenario."
+        )
     return Paragraph(text)
 
 
@@ -321,6 +327,8 @@ def _of_runs(count: int, runs: int) -> str:
 def _label(faults: Sequence[InjectedFault], ablation: Ablation) -> tuple[str, str]:
     """Return the number and the name of a row."""
     numbers = [str(index + 1) for index in ablation.faults]
+    if len(numbers) > 3 and ablation.faults[-1] - ablation.faults[0] == len(numbers) - 1:
+        return "", f"faults {numbers[0]} to {numbers[-1]} together"
     if len(numbers) > 1:
         return "", f"faults {join_words(numbers)} together"
     fault = faults[ablation.faults[0]]
@@ -329,6 +337,8 @@ def _label(faults: Sequence[InjectedFault], ablation: Ablation) -> tuple[str, st
 
 def _role(diagnosis: Diagnosis, ablation: Ablation) -> str:
     """Return the part that a fault, or a group of faults, has played."""
+    if ablation.faults[0] in diagnosis.cut.later:
+        return "came later"
     if ablation.necessary and not diagnosis.significant:
         return "may be needed"
     if ablation.necessary:
@@ -569,7 +579,8 @@ def _without_cause(diagnosis: Diagnosis) -> str:
     if not diagnosis.faults:
         return "The problem occurs even though the scenario has no faults."
     for ablation in diagnosis.ablations:
-        if len(ablation.faults) == len(diagnosis.faults):
+        is_rerun = ablation.faults[0] not in diagnosis.cut.later
+        if is_rerun and len(ablation.faults) + len(diagnosis.cut.later) == len(diagnosis.faults):
             runs = _of_runs(ablation.failures_without, diagnosis.runs)
             return f"Even without any of the faults, the problem occurred in {runs}."
     return "No fault could be singled out as the cause."

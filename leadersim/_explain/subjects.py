@@ -13,7 +13,7 @@ from leadersim._explain.chain import Subject, WaitForLeader
 from sim.attempt import EXCEPTION
 from sim.invariants import PROPERTIES
 from sim.trace.expectation import VIOLATION_PREFIX
-from sim.trace.records import AnomalyDetected, Violated
+from sim.trace.records import AnomalyDetected, Violated, WriteReachedStore
 
 _OF_SPLIT_BRAIN = ("split_brain_incidents", "split_brain_time")
 _OF_CHANGES = ("leader_changes", "leadership_lost", "leaderships", *TIMES)
@@ -40,6 +40,21 @@ def subject_of(facts: Facts, name: str) -> Subject | None:
     if name in _OF_CHANGES:
         return longest_change or longest_outage
     return longest_outage or longest_change
+
+
+def list_ends_ns(facts: Facts, name: str) -> list[int]:
+    """Return when each incident of a property or metric ended. Other metrics only have their `subject_of`."""
+    incidents = _list_incidents(facts, name.removeprefix(VIOLATION_PREFIX))
+    if incidents is None:
+        subject = subject_of(facts, name)
+        incidents = [subject] if subject else []
+    ends_ns = []
+    for incident in incidents:
+        if isinstance(incident, Violated | WriteReachedStore | AnomalyDetected):
+            ends_ns.append(incident.at_ns)
+        else:
+            ends_ns.append(incident.to_ns)
+    return ends_ns
 
 
 def _find_outage_around(facts: Facts, from_ns: int, to_ns: int) -> Subject:
