@@ -45,8 +45,8 @@ FAILURES_WANTED = 12
 SEEDS_MIN = 4
 SEEDS_MAX = 240
 """The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
-UNBUDGETED_RUNS_MAX = 100
-"""A likely mitigation is tried whatever the budget, unless the failure is so rare that it takes more runs."""
+UNBUDGETED_RUNS_MAX = 12
+"""A likely mitigation is tried whatever the budget, unless ruling out chance takes more runs than this."""
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
 _GOLDEN = (5**0.5 - 1) / 2
@@ -193,7 +193,8 @@ def diagnose(
     open_classes = _list_open_classes(case, ablations) if unexplained else []
     fault_classes, others, untested = _try_fault_classes(reruns, cut.apply(case), open_classes, end_s)
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
-    candidates = [replace(each, is_likely=True) for each in likely] + mitigations(from_dict(case), needed)
+    candidates = [replace(each, is_likely=True) for each in likely]
+    candidates += mitigations(from_dict(case), needed, signature.is_long_wait)
     effective, stopgaps, tried, untried = _try_mitigations(
         reruns, case, ablations, tolerated, candidates, max(budget_s / 3, end_s - work_s())
     )
@@ -530,6 +531,7 @@ def _try_mitigations(
 ) -> tuple[dict[Mitigation, int], dict[Mitigation, int], tuple[Mitigation, ...], tuple[Mitigation, ...]]:
     """Return the first two candidates with which no run fails, the stopgaps, those tried, and those left."""
     end_s = work_s() + budget_s
+    overtime_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else budget_s  # shared by the likely ones
     scenario = from_dict(case)
     if reruns.signature.period_ns:  # fencing shortens no outage
         candidates = [each for each in candidates if each.settings != FENCING]
@@ -546,8 +548,7 @@ def _try_mitigations(
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation.settings == FENCING else tolerated
         whole = changed(case, *mitigation.settings)
-        likely_end_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
-        own_end_s = likely_end_s if mitigation.is_likely else end_s
+        own_end_s = end_s + overtime_s if mitigation.is_likely else end_s
         runs = _count_cured_runs(reruns, whole, allowed, own_end_s)
         if runs is None:
             untried.append(mitigation)

@@ -10,6 +10,7 @@ from operator import attrgetter
 
 from analysis.checks import check_condition
 from analysis.measures import linearizability
+from analysis.measures.election_time import TIMES
 from analysis.measures.metrics import Metrics
 from analysis.measures.outages import Outage
 from analysis.render import Finding
@@ -31,6 +32,7 @@ from sim.trace.run_data import Run
 
 OUTAGE_FRACTION = 0.8
 """An outage of at least this part of the explained one counts as about as long."""
+_WAITS = (*TIMES, "acquire_time", "longest_outage", "downtime", "availability")
 
 
 @dataclass(frozen=True, slots=True)
@@ -77,6 +79,11 @@ class FailureSignature:
     def is_guaranteed(self) -> bool:
         """Whether it is the violation of a property within the protocol's assumptions, which ends a run."""
         return self.condition is None and not self.beyond_assumptions
+
+    @property
+    def is_long_wait(self) -> bool:
+        """Whether the cluster was without a leader, or did not serve its clients, for too long."""
+        return self.name in _WAITS
 
     def _attempt(self, case: Case) -> Attempt:
         """Run a test case until this property is violated, even if another one is violated first."""

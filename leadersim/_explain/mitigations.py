@@ -127,29 +127,57 @@ STEPS: tuple[tuple[ParameterKind, float, str], ...] = (
 )
 
 
-def mitigations(scenario: Scenario, needed: Collection[int] = ()) -> list[Mitigation]:
+def mitigations(
+    scenario: Scenario, needed: Collection[int] = (), is_long_wait: bool = False
+) -> list[Mitigation]:
     """Return the candidate mitigations for a scenario, the cheapest first.
 
     Repairs of settings that are invalid or break a rule come before all others. `needed` has the indexes of
-    the faults that cause the failure, which longer timeouts have to outlast.
+    the faults that cause the failure, which longer timeouts have to outlast. If the failure `is_long_wait`,
+    such as a slow failover, the likeliest cures come before cheaper ones.
     """
+    is_slow = _is_caused_by_delays(scenario, needed)
+    changes = [
+        *_changes(scenario),
+        *_longer_timeouts(scenario, needed),
+        *(list(_shorter_timeouts(scenario)) or _shorter_common_timeout(scenario)),
+    ]
+    if is_long_wait and not is_slow:
+        changes = _prefer_shorter_timeouts(changes)
     repairs = sorted(_repairs(scenario.protocol), key=attrgetter("delays_failover"))
     candidates = (
         *repairs,
         *_fixes(scenario),
         *_more_patience(scenario),
-        *_changes(scenario),
-        *_longer_timeouts(scenario, needed),
-        *(list(_shorter_timeouts(scenario)) or _shorter_common_timeout(scenario)),
+        *changes,
         *_longer_pauses(scenario),
         *fence(scenario),
     )
     by_settings: dict[tuple[str, ...], Mitigation] = {}
     for candidate in candidates:
         by_settings.setdefault(candidate.settings, candidate)
-    if _is_caused_by_delays(scenario, needed):
+    if is_slow:
         return [each for each in by_settings.values() if each in repairs or not each.hastens_failover]
     return list(by_settings.values())
+
+
+def _prefer_shorter_timeouts(changes: Iterable[Mitigation]) -> list[Mitigation]:
+    """Return changes in the order in which they are likely to shorten a wait for a leader.
+
+    If a lease holder is paused for 30 s, a TTL of 8 s instead of 15 s gets it replaced sooner. A TTL of 45 s
+    keeps it in office, and the clients then wait for all 30 s.
+    """
+    likely = []
+    others = []
+    longer = []
+    for change in changes:
+        if change.delays_failover:
+            longer.append(replace(change, is_likely=False))
+        elif change.hastens_failover or change.is_likely:
+            likely.append(replace(change, is_likely=True))
+        else:
+            others.append(change)
+    return [*likely, *others, *longer]
 
 
 def _is_caused_by_delays(scenario: Scenario, needed: Collection[int]) -> bool:
