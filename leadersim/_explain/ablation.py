@@ -168,8 +168,8 @@ def diagnose(
 
     `budget_s` is the approximate effort, in the seconds of `sim.kernel.run_limits.work_s`. The seeds of each
     variant run in `pool`, which does not affect the result. `tolerated` has the codes of the findings that a
-    mitigation may leave, and `likely` the mitigations that are tried first, beyond the budget. The reruns
-    end at `cut`.
+    mitigation may leave, and `likely` the mitigations that are tried first, and may exceed the budget.
+    The reruns end at `cut`.
 
     Raises:
         UserError: The scenario cannot be run.
@@ -322,15 +322,20 @@ class _Reruns:
         """Return how often a variant was run without the failure, or 0 as soon as a run has it.
 
         The first runs, which are enough to rule out chance, are judged by `passes`. The result is None if
-        these do not finish by `end_s`. There are never fewer runs than of the unchanged scenario.
+        these cannot finish by `end_s`. There are never fewer runs than of the unchanged scenario.
         """
         cases = self._list_trials(case)
         runs = len(self.seeds)
         needed = self.runs_needed
         wanted = len(cases)
         results = self._pool.map(passes, cases[:needed])
-        for _ in range(needed):
-            if work_s() > end_s:
+        start_s = work_s()
+        for done in range(needed):
+            finish_s = work_s()
+            # The failing seeds refute most variants. Further runs are wasted unless all of them can be made.
+            if done and done >= len(self.failing):
+                finish_s = start_s + (work_s() - start_s) * needed / done
+            if finish_s > end_s:
                 return None
             if not next(results):
                 return 0

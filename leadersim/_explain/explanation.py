@@ -18,7 +18,7 @@ from leadersim._explain import screen
 from leadersim._explain.ablation import diagnose
 from leadersim._explain.acceptance import tolerated_findings
 from leadersim._explain.blame import blame_for
-from leadersim._explain.cut import choose_cut
+from leadersim._explain.cut import Cut, choose_cut
 from leadersim._explain.failure import (
     FailureSignature,
     finding_to_explain,
@@ -128,12 +128,12 @@ def _explain(loaded: Scenario, case: Case, origin: ReplayCommand, jobs: int | No
     start_s = work_s()
     incident, finding, signature = _incident(loaded, case)
     run_s = work_s() - start_s
-    _check_determinism(case, signature)
+    cut = choose_cut(case, signature, incident) if signature else Cut()
+    _check_determinism(cut.apply(case), signature)
     if finding is None or signature is None:
         return Explanation(incident, None)
     tolerated = tolerated_findings(incident, finding.metric)
     likely = list(likely_mitigations(incident, loaded))
-    cut = choose_cut(case, signature, incident)
     with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
         diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated, likely=likely, cut=cut)
     # A file that expects the harm would fail once it is gone.
@@ -236,6 +236,8 @@ class Explanation(HasVerdict, Displayable):
           disappeared or became very rare. For a group, at least one of its faults is needed. `irrelevant`
           means that removing them did not significantly reduce the failures, and that the failure still
           occurs if all irrelevant faults are removed together.
+
+        If the reruns ended early, the faults that came after the failure share the last row.
         """
         import pandas as pd
 
@@ -251,7 +253,8 @@ class Explanation(HasVerdict, Displayable):
             keys. `chain` lists the events that led to the problem, and `blame` says what is at fault.
             `stopgaps` lists settings that help only because a timeout outlasts the faults, and `improvements`
             lists settings that help only in some runs. `minimal` is the scenario without the faults that do
-            not matter. The dict also gives the numbers of runs behind these results.
+            not matter. The dict also gives the numbers of runs behind these results. `cut_at` is the
+            `duration` of those runs in seconds, or None if they covered the whole scenario.
         """
         values: dict[str, Any] = {"finding": None, "faults": [], "mitigations": []}
         if self._explained is not None:

@@ -9,6 +9,11 @@ import pytest
 import leadersim
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit
+from leadersim._explain import ablation
+from leadersim._explain.failure import FailureSignature
+from leadersim._explain.mitigations import Mitigation
+from sim.kernel.run_limits import work_s
+from sim.trace.expectation import Expectation
 from tests.support.result_cases import case
 from tests.support.runs import RAFT_CRASH
 from tests.support.screens import command
@@ -158,3 +163,40 @@ def test_pre_vote_keeps_a_returning_consul_server_from_deposing_the_leader() -> 
     )
 
     assert explanation.mitigations == ["protocol.raft_prevote_disabled=false"]
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("hasty")
+def test_a_paused_lease_holder_gets_a_shorter_ttl_even_on_a_small_budget() -> None:
+    """The lease outlives the pause's start by 8 to 10 s. With half the TTL, that is at most 5 s."""
+    explanation = leadersim.explain(
+        {
+            "duration": "60s",
+            "protocol": {"name": "lease", "nodes": 2, "ttl": "10s", "renew_interval": "2s"},
+            "workload": {"name": "external-store", "fenced": True, "rate": "1/s"},
+            "faults": [{"at": "10s", "pause": "leader", "for": "30s"}],
+            "expect": {"failover_time": "< 6500ms"},
+        }
+    )
+
+    assert explanation.mitigations[0] == "protocol.ttl=5s"
+
+
+def test_a_setting_is_given_up_early_if_the_budget_cannot_rule_out_chance(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
+    """One failure in one run takes 49 runs to rule out, and the budget pays for far fewer."""
+    monkeypatch.setattr(ablation, "FAILURES_WANTED", 1)
+    monkeypatch.setattr(ablation, "mitigations", lambda *_: [])
+    case = RAFT | {"faults": [{"at": "1s", "crash": ["n1", "n2"], "for": "1500ms"}]}
+    signature = FailureSignature("longest_outage", Expectation("longest_outage", "<", 1, "< 1s"))
+    cure = Mitigation(("protocol.nodes=5",), "two more machines")
+    start_s = work_s()
+    leadersim.run(case, overrides=cure.settings)
+    run_s = work_s() - start_s
+
+    start_s = work_s()
+    diagnosis = ablation.diagnose(case, signature, budget_s=15 * run_s, likely=[cure])
+
+    assert [each.settings for each in diagnosis.untried] == [cure.settings]
+    assert work_s() - start_s < 5 * run_s

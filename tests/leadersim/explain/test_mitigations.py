@@ -317,6 +317,19 @@ def test_timeouts_only_grow_against_a_slow_environment_as_far_as_the_run_can_tes
     assert not any(each.hastens_failover for each in found)
 
 
+@pytest.mark.parametrize("name", ["lease", "etcd", "kubernetes"])
+def test_against_a_long_wait_shorter_timeouts_come_first_and_longer_ones_keep_to_the_budget(
+    name: str,
+) -> None:
+    found = mitigations(paused_scenario(workload=False, name=name), needed=[0], is_long_wait=True)
+    shorter = [index for index, each in enumerate(found) if each.hastens_failover]
+    longer = [index for index, each in enumerate(found) if each.delays_failover]
+
+    assert max(shorter) < min(longer)
+    assert all(found[index].is_likely for index in shorter)
+    assert not any(found[index].is_likely for index in longer)
+
+
 def test_shorter_timeouts_are_tried_if_a_crash_is_needed_beside_the_latency() -> None:
     causes = {"network": {"latency": "20ms"}, "faults": [{"at": "5s", "crash": "leader"}]}
     found = mitigations(from_dict({"duration": "30s", "protocol": "raft", **causes}), needed=[0, 1])

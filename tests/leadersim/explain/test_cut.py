@@ -1,0 +1,150 @@
+"""`explain` ends its reruns where the failure is over, and checks a cure on the whole scenario."""
+
+from __future__ import annotations
+
+from typing import Any
+
+import pytest
+
+import leadersim
+from leadersim._cases.editing import Case
+from leadersim._explain import ablation
+from leadersim._explain.cut import Cut, choose_cut
+from leadersim._explain.failure import FailureSignature, finding_to_explain, signature_of
+from leadersim._run.single import rerun
+from protocols.api import SECOND
+from sim.kernel.run_limits import work_s
+
+RAFT = {"seed": 1, "duration": "20s", "warm_up": "1s", "protocol": {"name": "raft", "nodes": 3}}
+LOST_QUORUM = {"at": "1s", "crash": ["n1", "n2"], "for": "1500ms"}
+HICCUP = {"at": "15s", "pause": "a follower", "for": "10ms"}
+
+
+def find_signature(case: Case) -> FailureSignature:
+    result = rerun(case, case["seed"], "digest")
+    finding = finding_to_explain(result)
+    assert finding is not None
+    return signature_of(result, finding)
+
+
+def find_cut(case: Case) -> Cut:
+    return choose_cut(case, find_signature(case), rerun(case, case["seed"], "digest"))
+
+
+def list_outages(case: Case) -> list[tuple[int, int]]:
+    outages = rerun(case, case["seed"], "digest").metrics.facts.outages
+    return [(outage.from_ns, outage.to_ns) for outage in outages]
+
+
+def test_a_fault_keeps_its_random_time_although_an_earlier_entry_is_dropped() -> None:
+    case = RAFT | {"faults": [HICCUP, LOST_QUORUM | {"at": "1s..2s"}]}
+    cut = find_cut(case)
+
+    assert cut.later == {0}
+    assert list_outages(cut.apply(case)) == list_outages(case) != []
+
+
+def test_the_cut_waits_for_the_heal_of_a_partition() -> None:
+    """The failover is over within a second, long before the heal."""
+    faults = [{"at": "1s", "isolate": "leader"}, {"at": "6s", "heal": "all"}, HICCUP]
+    cut = find_cut(RAFT | {"faults": faults, "protocol": {"name": "raft", "pre_vote": True}})
+
+    assert cut.later == {2}
+    assert cut.duration_ns is not None
+    assert 6 * SECOND < cut.duration_ns < 15 * SECOND
+
+
+def test_the_cut_comes_after_the_last_occurrence_of_the_failure() -> None:
+    """Either pause causes a stale write, so neither is the only cause."""
+    pauses = [{"at": at, "pause": "leader", "for": "1s"} for at in ("1s", "5s")]
+    workload = {"name": "external-store", "rate": "10/s", "work": "95ms"}
+    case = RAFT | {"workload": workload, "faults": [*pauses, HICCUP]}
+
+    assert find_signature(case).name == "stale_write"
+    assert find_cut(case).later == {2}
+
+
+@pytest.mark.parametrize(
+    "changes",
+    [
+        pytest.param({"expect": {"availability": ">= 99%"}}, id="a share of the whole run"),
+        pytest.param({"expect": {"leaderships": ">= 9"}}, id="a lower limit"),
+        pytest.param({"faults": [LOST_QUORUM | {"at": "12s"}]}, id="a late failure"),
+        pytest.param(
+            {"faults": [LOST_QUORUM, {"rate": "1/min", "pause": "a follower", "for": "10ms"}]},
+            id="a fault at random times",
+        ),
+    ],
+)
+def test_a_case_is_not_cut_if_that_would_change_the_question(changes: dict[str, Any]) -> None:
+    assert find_cut(RAFT | {"faults": [LOST_QUORUM, HICCUP]} | changes) == Cut()
+
+
+@pytest.mark.slow
+def test_a_case_is_not_cut_if_its_run_would_begin_differently() -> None:
+    """The warm-up is drawn from the interval between two jobs, which a short `duration` caps."""
+    workload = {"name": "job-scheduler", "interval": "1min"}
+    case = RAFT | {"workload": workload, "faults": [LOST_QUORUM, HICCUP]}
+
+    assert find_cut(case).later == {1}
+    assert find_cut(case | {"warm_up": "auto"}) == Cut()
+
+
+@pytest.fixture
+def only_more_nodes(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Try no setting but the one that `explain` thinks likely against a lost quorum."""
+    monkeypatch.setattr(ablation, "mitigations", lambda *_: [])
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns")
+def test_reruns_do_not_pay_for_what_comes_after_the_failure(monkeypatch: pytest.MonkeyPatch) -> None:
+    """Without the cut, six seeds with and without each of three faults would make 24 whole runs."""
+    monkeypatch.setattr(ablation, "mitigations", lambda *_: [])
+    case = RAFT | {"duration": "60s", "faults": [HICCUP, LOST_QUORUM, HICCUP | {"at": "40s"}]}
+    signature = find_signature(case)
+    cut = find_cut(case)
+    start_s = work_s()
+    leadersim.run(case)
+    whole_run_s = work_s() - start_s
+
+    start_s = work_s()
+    diagnosis = ablation.diagnose(case, signature, cut=cut)
+
+    assert work_s() - start_s < 4 * whole_run_s
+    assert diagnosis.failures == 6
+    assert [(row.faults, row.necessary) for row in diagnosis.ablations] == [((1,), True), ((0, 2), False)]
+
+
+SPLIT = {"at": "15s", "partition": [["n1", "n2"], "others"], "for": "1500ms"}
+THIRD_NODE_DOWN = {"at": "15s", "crash": "n3", "for": "1500ms"}
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns", "only_more_nodes")
+@pytest.mark.parametrize("expect", [{}, {"longest_outage": "< 1s"}], ids=["no limit", "a limit"])
+@pytest.mark.parametrize(
+    ("later", "advice"), [([SPLIT], ["protocol.nodes=5"]), ([SPLIT, THIRD_NODE_DOWN], [])]
+)
+def test_a_setting_that_moves_the_outage_beyond_the_cut_is_not_advised(
+    later: list[Case], advice: list[str], expect: dict[str, str]
+) -> None:
+    """Five nodes survive the loss of n1 and n2. Without n3, they are later split two against two.
+
+    Of three nodes, n1 and n2 would still be a majority then.
+    """
+    explained = leadersim.explain(RAFT | {"faults": [LOST_QUORUM, *later], "expect": expect})
+
+    assert explained.as_dict()["cut_at"] < 15
+    assert explained.mitigations == advice
+
+
+@pytest.mark.slow
+@pytest.mark.usefixtures("few_reruns", "only_more_nodes")
+def test_a_limit_that_only_a_whole_run_can_meet_does_not_count_against_a_setting() -> None:
+    """With five nodes, the leader may never change until the crash after the cut."""
+    faults = [LOST_QUORUM, {"at": "15s", "crash": "leader"}]
+    explained = leadersim.explain(RAFT | {"faults": faults, "preconditions": {"leader_changes": ">= 1"}})
+
+    assert explained.as_dict()["cut_at"] < 15
+    assert explained.mitigations == ["protocol.nodes=5"]
