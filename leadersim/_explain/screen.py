@@ -327,7 +327,7 @@ def _of_runs(count: int, runs: int) -> str:
 def _label(faults: Sequence[InjectedFault], ablation: Ablation) -> tuple[str, str]:
     """Return the number and the name of a row."""
     numbers = [str(index + 1) for index in ablation.faults]
-    if len(numbers) > 3 and ablation.faults[-1] - ablation.faults[0] == len(numbers) - 1:
+    if len(numbers) > 5 and ablation.faults[-1] - ablation.faults[0] == len(numbers) - 1:
         return "", f"faults {numbers[0]} to {numbers[-1]} together"
     if len(numbers) > 1:
         return "", f"faults {join_words(numbers)} together"

@@ -167,8 +167,11 @@ def test_pre_vote_keeps_a_returning_consul_server_from_deposing_the_leader() -> 
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("hasty")
-def test_a_paused_lease_holder_gets_a_shorter_ttl_even_on_a_small_budget() -> None:
+def test_a_paused_lease_holder_gets_a_shorter_ttl_even_on_a_small_budget(
+    monkeypatch: pytest.MonkeyPatch,
+) -> None:
     """The lease outlives the pause's start by 8 to 10 s. With half the TTL, that is at most 5 s."""
+    monkeypatch.setattr(ablation, "measure_costs", lambda mitigation, _: mitigation)  # it takes most runs
     explanation = leadersim.explain(
         {
             "duration": "60s",
