@@ -47,6 +47,8 @@ SEEDS_MAX = 240
 """The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
 UNBUDGETED_RUNS_MAX = 12
 """A likely mitigation is tried whatever the budget, unless ruling out chance takes more runs than this."""
+OVERTIME_MIN_S = 4.0
+"""If it takes more, all likely mitigations share a second budget, which is at least this large."""
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
 _GOLDEN = (5**0.5 - 1) / 2
@@ -536,7 +538,7 @@ def _try_mitigations(
 ) -> tuple[dict[Mitigation, int], dict[Mitigation, int], tuple[Mitigation, ...], tuple[Mitigation, ...]]:
     """Return the first two candidates with which no run fails, the stopgaps, those tried, and those left."""
     end_s = work_s() + budget_s
-    overtime_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else budget_s  # shared by the likely ones
+    overtime_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else max(budget_s, OVERTIME_MIN_S)
     scenario = from_dict(case)
     if reruns.signature.period_ns:  # fencing shortens no outage
         candidates = [each for each in candidates if each.settings != FENCING]

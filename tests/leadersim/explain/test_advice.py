@@ -190,6 +190,7 @@ def test_a_setting_is_given_up_early_if_the_budget_cannot_rule_out_chance(
 ) -> None:
     """One failure in one run takes 49 runs to rule out, and the budget pays for far fewer."""
     monkeypatch.setattr(ablation, "FAILURES_WANTED", 1)
+    monkeypatch.setattr(ablation, "OVERTIME_MIN_S", 0)
     monkeypatch.setattr(ablation, "mitigations", lambda *_: [])
     case = RAFT | {"faults": [{"at": "1s", "crash": ["n1", "n2"], "for": "1500ms"}]}
     signature = FailureSignature("longest_outage", Expectation("longest_outage", "<", 1, "< 1s"))
