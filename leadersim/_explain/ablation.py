@@ -4,6 +4,8 @@ Every answer comes from simulation. The scenario is rerun, under the same seeds,
 groups of faults, without each fault class, and with each candidate mitigation. Settings of the environment,
 such as `clocks.drift`, count as faults. No number of runs proves that a failure is gone, so each such result
 comes with the number of runs that did not have it.
+
+The reruns end at the `Cut`. Only a mitigation that has passed them is also run on the whole scenario.
 """
 
 from __future__ import annotations
@@ -17,8 +19,10 @@ from itertools import chain, count, islice
 from math import comb, inf
 
 from analysis.confidence import is_rarer
-from analysis.render import Finding
 from leadersim._cases.editing import Case, put
+from leadersim._explain.acceptance import NEED_WHOLE_RUN, is_advisable, is_advisable_as_whole
+from leadersim._explain.costs import measure_costs
+from leadersim._explain.cut import Cut
 from leadersim._explain.failure import FailureSignature
 from leadersim._explain.fault_classes import FAULT_CLASSES, FaultClass
 from leadersim._explain.injected import (
@@ -28,19 +32,9 @@ from leadersim._explain.injected import (
     room_to_shift,
     without_injected,
 )
-from leadersim._explain.mitigations import (
-    FENCING,
-    UNSAFE_SETTINGS,
-    WEAK_SCENARIO,
-    Mitigation,
-    choose_stretch,
-    list_findings_without_allowances,
-    measure_costs,
-    mitigations,
-)
+from leadersim._explain.mitigations import FENCING, Mitigation, choose_stretch, mitigations
 from leadersim._explain.stretching import stretch_faults
 from leadersim._run.loading import from_dict
-from leadersim._run.single import rerun
 from leadersim._sweep.pools import Pool
 from sim.errors import UserError
 from sim.kernel.run_limits import work_s
@@ -51,8 +45,10 @@ FAILURES_WANTED = 12
 SEEDS_MIN = 4
 SEEDS_MAX = 240
 """The range of the number of seeds. Fewer are tried only if the runs far exceed the budget."""
-UNBUDGETED_RUNS_MAX = 100
-"""A likely mitigation is tried whatever the budget, unless the failure is so rare that it takes more runs."""
+UNBUDGETED_RUNS_MAX = 12
+"""A likely mitigation is tried whatever the budget, unless ruling out chance takes more runs than this."""
+OVERTIME_MIN_S = 4.0
+"""If it takes more, all likely mitigations share a second budget, which is at least this large."""
 RESIDUAL_RATIO = 5
 """A fault still counts as necessary if, without it, up to one in this many failures remains."""
 _GOLDEN = (5**0.5 - 1) / 2
@@ -66,6 +62,7 @@ CONFIRMING_FAILURES = 60
 
 That rules out, with 95 % confidence, that more than one in 20 of the failures remain.
 """
+_WHOLE = Cut()
 
 
 @dataclass(frozen=True, slots=True)
@@ -111,6 +108,7 @@ class Diagnosis:
         tried: The candidate mitigations that were tried.
         untried: Those that were not, for lack of time or after two were found.
         shift_ns: By how much, at most, the faults were delayed with other seeds.
+        cut: Where the reruns ended. The faults that it drops are the last of the `ablations`.
     """
 
     signature: FailureSignature
@@ -128,6 +126,7 @@ class Diagnosis:
     tried: tuple[Mitigation, ...]
     untried: tuple[Mitigation, ...]
     shift_ns: int = 0
+    cut: Cut = _WHOLE
 
     @property
     def necessary(self) -> tuple[Ablation, ...]:
@@ -165,18 +164,20 @@ def diagnose(
     pool: Pool | None = None,
     tolerated: Collection[str] = (),
     likely: Sequence[Mitigation] = (),
+    cut: Cut = _WHOLE,
 ) -> Diagnosis:
     """Explain why a test case fails with the given signature.
 
     `budget_s` is the approximate effort, in the seconds of `sim.kernel.run_limits.work_s`. The seeds of each
     variant run in `pool`, which does not affect the result. `tolerated` has the codes of the findings that a
-    mitigation may leave, and `likely` the mitigations that are tried first, beyond the budget.
+    mitigation may leave, and `likely` the mitigations that are tried first, and may exceed the budget.
+    The reruns end at `cut`.
 
     Raises:
         UserError: The scenario cannot be run.
     """
     end_s = work_s() + budget_s
-    reruns = _Reruns(case, signature, budget_s * 2 / 3, budget_s / 12, pool or Pool())
+    reruns = _Reruns(case, cut, signature, budget_s, pool or Pool())
     faults = [fault for fault in injected_faults(case) if not fault.setting]
     ablations = _FaultSearch(reruns, end_s).run(faults)
     left_s = end_s - work_s()
@@ -184,13 +185,18 @@ def diagnose(
         faults = injected_faults(case)
         ablations = _FaultSearch(reruns, work_s() + budget_s).run(faults)
     end_s = work_s() + left_s  # the settings must not displace the other experiments
+    if cut.later:  # every rerun has done without them
+        ablations += (
+            Ablation(tuple(sorted(cut.later)), len(reruns.failing), necessary=False, irrelevant=True),
+        )
     needed = _find_needed(ablations)
     # If a necessary fault broke an assumption of the protocol, that fault is explanation enough.
     unexplained = signature.is_bug or not needed
     open_classes = _list_open_classes(case, ablations) if unexplained else []
-    fault_classes, others, untested = _try_fault_classes(reruns, case, open_classes, end_s)
+    fault_classes, others, untested = _try_fault_classes(reruns, cut.apply(case), open_classes, end_s)
     # Ruling out a rare failure takes many runs, so mitigations also get the budget that is left.
-    candidates = [replace(each, is_likely=True) for each in likely] + mitigations(from_dict(case), needed)
+    candidates = [replace(each, is_likely=True) for each in likely]
+    candidates += mitigations(from_dict(case), needed, signature.is_long_wait)
     effective, stopgaps, tried, untried = _try_mitigations(
         reruns, case, ablations, tolerated, candidates, max(budget_s / 3, end_s - work_s())
     )
@@ -213,6 +219,7 @@ def diagnose(
         tried,
         untried,
         reruns.shift_ns,
+        cut,
     )
 
 
@@ -224,13 +231,16 @@ class _Reruns:
     """
 
     def __init__(
-        self, case: Case, signature: FailureSignature, budget_s: float, confirming_s: float, pool: Pool
+        self, whole: Case, cut: Cut, signature: FailureSignature, budget_s: float, pool: Pool
     ) -> None:
         self.signature = signature
-        self._case = case
-        self._confirming_s = confirming_s
+        self.cut = cut
+        self._whole = whole
+        self._confirming_s = budget_s / 12
+        self._whole_runs_s = budget_s / 6
         self._pool = pool
         self._failures_without: dict[frozenset[int], int] = {}
+        case = cut.apply(whole)
         faults = [fault for fault in injected_faults(case) if not fault.setting]
         variants = 3 + len(faults)  # the unchanged scenario, two fault classes, and one for each fault
         start_s = work_s()
@@ -251,7 +261,7 @@ class _Reruns:
                 allowance = SEEDS_MIN
             elif len(self.failing) < 5:
                 allowance = 2
-            if len(self.failing) == FAILURES_WANTED or spent > budget_s * allowance:
+            if len(self.failing) == FAILURES_WANTED or spent > budget_s * 2 / 3 * allowance:
                 break
             self.seeds.append(seed)
             if next(failures):
@@ -261,7 +271,7 @@ class _Reruns:
 
     def _with_seed(self, case: Case, seed: int) -> Case:
         """Return a variant with a seed. Unless that is the user's seed, the faults are also delayed."""
-        if seed == self._case["seed"] or not self.shift_ns:
+        if seed == self._whole["seed"] or not self.shift_ns:
             return {**case, "seed": seed}
         return {**delayed(case, round(self.shift_ns * (seed * _GOLDEN % 1))), "seed": seed}
 
@@ -273,7 +283,7 @@ class _Reruns:
         """Return how many seeds fail without some of the `injected_faults`. Counting may stop at `limit`."""
         if faults in self._failures_without:
             return self._failures_without[faults]
-        outcomes = self._fails(without_injected(self._case, faults), self.seeds)
+        outcomes = self._fails(self.cut.apply(self._whole, faults), self.seeds)
         failures = sum(islice(filter(None, outcomes), limit))
         if failures != limit:
             self._failures_without[faults] = failures
@@ -314,15 +324,20 @@ class _Reruns:
         """Return how often a variant was run without the failure, or 0 as soon as a run has it.
 
         The first runs, which are enough to rule out chance, are judged by `passes`. The result is None if
-        these do not finish by `end_s`. There are never fewer runs than of the unchanged scenario.
+        these cannot finish by `end_s`. There are never fewer runs than of the unchanged scenario.
         """
         cases = self._list_trials(case)
         runs = len(self.seeds)
         needed = self.runs_needed
         wanted = len(cases)
         results = self._pool.map(passes, cases[:needed])
-        for _ in range(needed):
-            if work_s() > end_s:
+        start_s = work_s()
+        for done in range(needed):
+            finish_s = work_s()
+            # The failing seeds refute most variants. Further runs are wasted unless all of them can be made.
+            if done and done >= len(self.failing):
+                finish_s = start_s + (work_s() - start_s) * needed / done
+            if finish_s > end_s:
                 return None
             if not next(results):
                 return 0
@@ -334,6 +349,27 @@ class _Reruns:
             if not next(results):
                 return 0
         return wanted
+
+    def judge_rerun(self, tolerated: Collection[str]) -> Callable[[Case], bool]:
+        """Return a function that says whether a rerun, which ends at the cut, speaks for its settings."""
+        if self.cut == _WHOLE:
+            return partial(is_advisable_as_whole, self.signature, tolerated)
+        return partial(is_advisable, self.signature, {*tolerated, *NEED_WHOLE_RUN})
+
+    def judge_whole_runs(self, case: Case, tolerated: Collection[str]) -> Iterator[bool]:
+        """Yield whether each of some runs of a whole variant speaks for its settings.
+
+        The user's seed always runs, and the others as far as the budget allows. Without a cut there are no
+        such runs, because the reruns were whole already.
+        """
+        if self.cut == _WHOLE:
+            return
+        end_s = work_s() + self._whole_runs_s
+        passes = partial(is_advisable_as_whole, self.signature, tolerated)
+        for has_passed in self._pool.map(passes, self._list_trials(case)[: self.runs_needed]):
+            yield has_passed
+            if work_s() > end_s:
+                return
 
     def measure_improvement(
         self, case: Case, passes: Callable[[Case], bool], end_s: float
@@ -357,19 +393,6 @@ class _Reruns:
         seeds = chain(self.failing, (seed for seed in count(1) if seed not in self.failing))
         wanted = max(self.runs_needed, CONFIRMING_FAILURES * len(self.seeds) // max(1, len(self.failing)))
         return [self._with_seed(case, seed) for seed in islice(seeds, wanted)]
-
-
-def _is_advisable(signature: FailureSignature, tolerated: Collection[str], case: Case) -> bool:
-    """Return whether a run has neither the failure nor anything else that speaks against its settings."""
-    if not signature.is_absent(case):
-        return False
-    findings = list_findings_without_allowances(rerun(case, case["seed"], "digest"))
-    return not any(_speaks_against(finding) for finding in findings if finding.code not in tolerated)
-
-
-def _speaks_against(finding: Finding) -> bool:
-    """Return whether a finding keeps settings from being recommended, even if the scenario expects it."""
-    return finding.verdict != "pass" or finding.code in (*WEAK_SCENARIO, *UNSAFE_SETTINGS)
 
 
 def _depends_on_environment(reruns: _Reruns, case: Case, irrelevant: frozenset[int]) -> bool:
@@ -400,7 +423,10 @@ class _FaultSearch:
 
     def run(self, injected: Sequence[InjectedFault]) -> tuple[Ablation, ...]:
         """Return the ablations of each fault, of each necessary group, and of the other faults together."""
-        singles = [self._ablate({index}) for index, fault in enumerate(injected) if not fault.is_heal]
+        singles = []
+        for index, fault in enumerate(injected):
+            if not fault.is_heal and index not in self._reruns.cut.later:
+                singles.append(self._ablate({index}))
         rest = frozenset(single.faults[0] for single in singles if not single.necessary)
         groups: list[frozenset[int]] = []
         while rest:
@@ -512,6 +538,7 @@ def _try_mitigations(
 ) -> tuple[dict[Mitigation, int], dict[Mitigation, int], tuple[Mitigation, ...], tuple[Mitigation, ...]]:
     """Return the first two candidates with which no run fails, the stopgaps, those tried, and those left."""
     end_s = work_s() + budget_s
+    overtime_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else max(budget_s, OVERTIME_MIN_S)
     scenario = from_dict(case)
     if reruns.signature.period_ns:  # fencing shortens no outage
         candidates = [each for each in candidates if each.settings != FENCING]
@@ -527,13 +554,9 @@ def _try_mitigations(
             continue
         # Fencing cannot make a fault miss its target, so a missed fault does not count against it.
         allowed = {*tolerated, "fault-missed"} if mitigation.settings == FENCING else tolerated
-        is_advisable = partial(_is_advisable, reruns.signature, allowed)
-        likely_end_s = inf if reruns.runs_needed <= UNBUDGETED_RUNS_MAX else work_s() + budget_s
-        own_end_s = likely_end_s if mitigation.is_likely else end_s
-        try:
-            runs = reruns.runs_without_failure(changed(case, *mitigation.settings), is_advisable, own_end_s)
-        except Exception:  # the setting is refused, or the protocol raises with it
-            runs = 0
+        whole = changed(case, *mitigation.settings)
+        own_end_s = end_s + overtime_s if mitigation.is_likely else end_s
+        runs = _count_cured_runs(reruns, whole, allowed, own_end_s)
         if runs is None:
             untried.append(mitigation)
             continue
@@ -542,7 +565,7 @@ def _try_mitigations(
             continue
         factor = choose_stretch(mitigation, scenario, _find_needed(ablations))
         # An irrelevant fault might do a harm of its own if it were longer.
-        variant = without_injected(changed(case, *mitigation.settings), _find_irrelevant(ablations))
+        variant = reruns.cut.apply(whole, _find_irrelevant(ablations))
         start_s = work_s()
         try:
             is_stopgap = factor > 1 and reruns.fails_if_stretched(variant, factor)
@@ -557,6 +580,17 @@ def _try_mitigations(
     return effective, stopgaps, tuple(tried.values()), tuple(untried)
 
 
+def _count_cured_runs(reruns: _Reruns, whole: Case, tolerated: Collection[str], end_s: float) -> int | None:
+    """Return how many reruns of a changed case passed; 0 if it is no cure, and None if time ran out."""
+    try:
+        runs = reruns.runs_without_failure(reruns.cut.apply(whole), reruns.judge_rerun(tolerated), end_s)
+        if runs and not all(reruns.judge_whole_runs(whole, tolerated)):
+            return 0
+    except Exception:  # the setting is refused, or the protocol raises with it
+        return 0
+    return runs
+
+
 def _find_improvements(
     reruns: _Reruns,
     case: Case,
@@ -567,13 +601,18 @@ def _find_improvements(
 ) -> dict[Mitigation, tuple[int, int]]:
     """Return the changes that make the failure much rarer, other than by outlasting its faults."""
     scenario = from_dict(case)
-    is_advisable = partial(_is_advisable, reruns.signature, tolerated)
+    passes = reruns.judge_rerun(tolerated)
     found = {}
     for change in reversed(tried):  # the largest changes come last, and are the likeliest to help
         with suppress(Exception):  # the setting is refused, or the protocol raises with it
             if work_s() > end_s or choose_stretch(change, scenario, needed) > 1:
                 continue
-            if counts := reruns.measure_improvement(changed(case, *change.settings), is_advisable, end_s):
+            whole = changed(case, *change.settings)
+            counts = reruns.measure_improvement(reruns.cut.apply(whole), passes, end_s)
+            if counts is None:
+                continue
+            outcomes = list(reruns.judge_whole_runs(whole, tolerated))
+            if outcomes.count(False) <= outcomes.count(True):
                 found[change] = counts
     ranked = sorted(found, key=lambda change: Fraction(*found[change]))
     return {measure_costs(change, scenario): found[change] for change in ranked}

@@ -11,7 +11,8 @@ import pytest
 
 import leadersim
 from leadersim import explain, run
-from leadersim._explain.mitigations import Mitigation, likely_mitigations, measure_costs, mitigations
+from leadersim._explain.costs import measure_costs
+from leadersim._explain.mitigations import Mitigation, likely_mitigations, mitigations
 from leadersim._run.loading import from_dict
 from leadersim.faults import ActiveFault, Fault, Targets
 from protocols import registry
@@ -314,6 +315,19 @@ def test_timeouts_only_grow_against_a_slow_environment_as_far_as_the_run_can_tes
     assert settings(longer)[-1] == "protocol.election_timeout=[2400ms, 4800ms]"
     assert all(each.is_likely for each in longer)
     assert not any(each.hastens_failover for each in found)
+
+
+@pytest.mark.parametrize("name", ["lease", "etcd", "kubernetes"])
+def test_against_a_long_wait_shorter_timeouts_come_first_and_longer_ones_keep_to_the_budget(
+    name: str,
+) -> None:
+    found = mitigations(paused_scenario(workload=False, name=name), needed=[0], is_long_wait=True)
+    shorter = [index for index, each in enumerate(found) if each.hastens_failover]
+    longer = [index for index, each in enumerate(found) if each.delays_failover]
+
+    assert max(shorter) < min(longer)
+    assert all(found[index].is_likely for index in shorter)
+    assert not any(found[index].is_likely for index in longer)
 
 
 def test_shorter_timeouts_are_tried_if_a_crash_is_needed_beside_the_latency() -> None:
