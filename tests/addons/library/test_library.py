@@ -20,6 +20,7 @@ import pytest
 import leadersim
 from leadersim import library
 from leadersim._addons.library import adapter as _adapter
+from leadersim._addons.library import answers
 from leadersim._addons.library import nodes as _nodes
 from leadersim._sweep import definitions
 from leadersim._sweep.pools import LocalPool
@@ -101,7 +102,7 @@ def test_a_restarted_node_gets_its_term_vote_state_and_log() -> None:
     events: list[dict[str, object]] = []
     ask = _adapter.Adapter.ask
 
-    def record(*given: Any) -> _nodes.Answer:
+    def record(*given: Any) -> answers.Answer:
         events.append(given[-1])
         return ask(*given)
 

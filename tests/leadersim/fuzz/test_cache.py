@@ -96,7 +96,7 @@ def test_a_given_scenario_is_repeated_with_other_seeds(monkeypatch: pytest.Monke
     Path("own.yaml").write_text(OWN_FAULT)
     seeds, run = set(), families._run
 
-    def note_seed(target: search.FuzzTarget, trial: Any) -> search.CaseOutcome:
+    def note_seed(target: families.FuzzTarget, trial: Any) -> families.CaseOutcome:
         if "Stall" in str(trial.case):
             seeds.add(trial.case["seed"])
         return run(target, trial)

@@ -26,7 +26,7 @@ from leadersim._cases.oracle import (
 )
 from leadersim._cases.shrink import shrink
 from leadersim._cli import status
-from leadersim._fuzz import fuzzer, search
+from leadersim._fuzz import families, fuzzer, search
 from leadersim._fuzz.random_parameters import timeouts_of
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE, CaseGenerator
 from leadersim._fuzz.scenarios.probe import probe
@@ -209,7 +209,7 @@ def test_a_split_case_finds_a_bug_that_needs_settings_clocks_and_a_partition(num
 
 
 def test_a_search_has_split_cases_among_its_first() -> None:
-    planned = search.FuzzSearch(search.FuzzTarget("lease"), 0, search.FuzzStats())._families()
+    planned = search.FuzzSearch(families.FuzzTarget("lease"), 0, search.FuzzStats())._families()
 
     assert {family.kind for family in islice(planned, search.CASES_MIN // GROUP_SIZE)} == {
         "scenarios",
@@ -613,7 +613,7 @@ def test_an_unconfirmed_shrink_that_does_not_fail_is_dropped(monkeypatch: pytest
 
     monkeypatch.setattr(fuzzer, "judge", judged)
 
-    assert fuzzer.minimize(search.Counterexample(case, number=1, finding=slow))["faults"] == [fault]
+    assert fuzzer.minimize(families.Counterexample(case, number=1, finding=slow))["faults"] == [fault]
 
 
 def test_the_cheap_check_ignores_a_case_that_fails_without_faults() -> None:

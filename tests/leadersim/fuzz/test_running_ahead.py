@@ -7,7 +7,7 @@ from pathlib import Path
 import pytest
 
 from leadersim._cases.oracle import Trial
-from leadersim._fuzz import search
+from leadersim._fuzz import budget, search
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.families import CaseOutcome, Family, FamilyResult, FuzzTarget
 from leadersim._fuzz.search import FuzzSearch, FuzzStats
@@ -41,7 +41,7 @@ def record_search(pool: Pool, scenario: Path) -> list[tuple[str, object]]:
     with pytest.MonkeyPatch.context() as patch:
         patch.setattr(search, "run_family", pretend)
         patch.setattr(FuzzSearch, "_take", note)
-        FuzzSearch(FuzzTarget("bully"), 0, FuzzStats(), corpus).run(search.SearchLimits(), pool)
+        FuzzSearch(FuzzTarget("bully"), 0, FuzzStats(), corpus).run(budget.SearchLimits(), pool)
     return history
 
 
