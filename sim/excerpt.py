@@ -13,6 +13,9 @@ from sim.trace.records import Noted, Record, TimerFired, TimerSet, WriteReachedS
 if TYPE_CHECKING:
     from sim.scenario import Scenario
 
+_BATCH = 1000
+"""How many details from before the excerpt may pile up in memory."""
+
 
 def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Record]:
     """Return the details of a full trace from `from_ns` to `to_ns`, or to the end of the run.
@@ -27,17 +30,21 @@ def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Rec
 @quiet_collector()
 def _excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Record]:
     cluster = build(topology_of(scenario), seed, "full")
+    # An excerpt shows no digest, no sizes and no earlier messages, which are most of a full trace's cost.
+    cluster.trace.digest = None
+    cluster.trace.messages_from_ns = from_ns
     kernel = cluster.kernel
     details = cluster.trace.details
     assert details is not None
     earlier: dict[tuple[str, ...], Record] = {}
     cluster.begin()
-    while kernel.peek() <= to_ns and not cluster.ended:
-        if cluster.now < from_ns:
-            _keep_latest(details, earlier)
+    while kernel.peek() < from_ns and not cluster.ended:
         kernel.step()
-    if cluster.now < from_ns:
-        _keep_latest(details, earlier)
+        if len(details) > _BATCH:
+            _keep_latest(details, earlier)
+    _keep_latest(details, earlier)
+    while kernel.peek() <= to_ns and not cluster.ended:
+        kernel.step()
     return NodeNames(scenario.names).in_records([*earlier.values(), *details])
 
 

@@ -15,6 +15,7 @@ from collections.abc import Callable, Iterable
 from dataclasses import fields, is_dataclass
 from functools import lru_cache
 from hashlib import blake2b
+from math import inf
 from operator import attrgetter
 from typing import Any, Literal
 
@@ -105,7 +106,8 @@ class Trace:
     """
 
     __slots__ = (
-        "_by_node", "details", "digest", "events", "kernel", "level", "listeners", "observer",
+        "_by_node", "details", "digest", "events", "kernel", "level", "listeners", "messages_from_ns",
+        "observer",
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, level: Level, digest: bool = True) -> None:
@@ -114,6 +116,7 @@ class Trace:
         self.digest = Digest() if digest and level != "off" else None
         self.events: list[Record] = []
         self.details: list[Record] | None = [] if level in ("summary", "full") else None
+        self.messages_from_ns = -inf if level == "full" else inf  # earlier messages are not recorded
         self.listeners: Listeners = defaultdict(list)
         self.observer: Callable[[Record], None] | None = None  # called after each trace event
         self._by_node: dict[str, Listeners] = {}

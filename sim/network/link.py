@@ -258,7 +258,7 @@ class Arrival:
     def _record(self, message: object, sent_ns: int, outcome: MessageOutcome) -> None:
         if self._counts_bytes:
             self._costs.bytes += size_of(message)
-        if self._trace.level == "full":
+        if self.kernel.now >= self._trace.messages_from_ns:
             shown = unwrap(message)
             record = Message(
                 self.kernel.now,
