@@ -15,8 +15,8 @@ async function begin() {
   return python.runPython(`
     import sys
     sys.path.insert(0, "/libraries")
-    from leadersim._play.playground import CALLS, reply, shipped
-    calls = {call: (lambda name, *arguments, call=call: getattr(shipped(name), call)(*arguments)) for call in CALLS}
+    from leadersim._play.playground import CALLS, open_source, reply
+    calls = {call: (lambda source, *arguments, call=call: getattr(open_source(source), call)(*arguments)) for call in CALLS}
     lambda call, arguments: reply(calls[call], arguments)
   `);
 }

@@ -1,22 +1,22 @@
-"""The calls that the page can make: run a scenario file with the page's faults, protocol and settings.
+"""The calls that the page can make: run a scenario with the page's faults, protocol and settings.
 
-The page never sends a scenario. It sends a *setup*: a key of `protocols`, a seed, whether the store is
-fenced, numbers for the protocol's main timeouts, and a list of faults that are `EDITABLE` or come from the
-file, each with a time, a duration and nodes. Neither a page nor a link can therefore name code or files on
-this machine.
+With each call the page sends the whole scenario on its screen, in two parts that a link also has. The
+*source* is the scenario that it started from (see `source`). The *setup* has a key of `protocols`, a seed,
+whether the store is fenced, numbers for the protocol's main timeouts, and a list of faults that are
+`EDITABLE` or come from the source. A setup cannot name code or files, and a source is not trusted.
 """
 
 from __future__ import annotations
 
 import json
+import re
 import traceback
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace
-from functools import cache, cached_property
+from functools import cache, cached_property, lru_cache
 from itertools import product
 from pathlib import Path
 from typing import Any
-from urllib.parse import parse_qs, urldefrag
 
 import yaml
 
@@ -32,19 +32,19 @@ from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
 from leadersim._play.close_up import close_up
 from leadersim._play.course import Lesson, lessons, menu
-from leadersim._run.loading import load
+from leadersim._play.faults import list_faults, write_faults
+from leadersim._play.source import find_example, needs_trust, read_source, write_source
+from leadersim._play.timeouts import list_timeouts, override_timeouts
+from leadersim._run.loading import from_dict, load, notices_of
 from leadersim._run.single import run
 from protocols import registry
-from protocols.api import MS, SECOND
+from protocols.api import SECOND
 from sim.cluster.topology import Topology
 from sim.errors import BusyLoop, ScenarioError, UserError
-from sim.scenario import Fault, Scenario
+from sim.scenario import Scenario
 from sim.scenario.loading import folder, library
 from sim.scenario.model import write_warm_up
-from sim.syntax.quantities import write_duration
-from sim.syntax.times import is_time_of_day, write_time_of_day
 from sim.syntax.trust import Trusted
-from sim.trace.node_names import NodeNames
 
 Setup = Mapping[str, Any]
 """{protocol: key, seed: 7, fenced: true or null, faults: [{kind, of, at, for, who}], timeouts}.
@@ -56,22 +56,16 @@ In a lesson with a table, `row` may name one of `Playground.rows`, whose file th
 
 FREE_PLAY = "free-play"
 """The example that follows the lessons."""
-CALLS = ("start", "draw", "glance", "compare", "look", "watch", "copy")
-"""The methods of `Playground` that the page calls. The name of the scenario precedes their arguments."""
-EDITABLE = ("partition", "pause", "crash", "drift", "cut")
-"""The faults that the user can add, and move to other nodes."""
-NO_ELECTION = "leadersim._play.no_election:SPEC"
-"""The only module that a lesson may load."""
+CALLS = ("start", "choose", "draw", "glance", "compare", "look", "watch", "copy")
+"""The methods of `Playground` that the page calls. The source precedes their arguments."""
+MAX_SEED = 2**53 - 1
+"""JavaScript would round a larger number, and so ask for another run."""
 MAX_FAULTS = 50
 COMPARED_SEEDS = 10
 _COMPARED = ("election_time", "split_brain_time", "split_brain_time.p50", "availability", "rejected_writes")
 """The columns of a comparison that a lesson shows. More would not fit on a phone."""
 ANIMATED_MESSAGES = 15_000
 """About how many messages the page gets at a time. It asks for more when its cursor leaves them."""
-TIMEOUT_FACTOR = 20
-"""A timeout can be made this many times shorter or longer. Shorter ones would keep a run busy for minutes."""
-SLOW = "-25%"
-"""The rate error of a clock fault that is added on the page."""
 
 ALTERNATIVES: dict[str, tuple[str, dict[str, Any]]] = {
     # The key in the URL -> the title on the page, and the `protocol:` block.
@@ -86,24 +80,49 @@ ALTERNATIVES: dict[str, tuple[str, dict[str, Any]]] = {
 
 @dataclass(frozen=True)
 class Playground:
-    """A scenario file with its `--set` and `--protocol` options. The page calls the methods in `CALLS`."""
+    """A scenario on the page. It never changes, even if its file does. The page calls the methods in `CALLS`.
 
-    path: Path
-    overrides: tuple[str, ...] = ()
-    protocol: str | None = None
+    Attributes:
+        source: The name of a built-in example, or the whole scenario, as in a link.
+        trusted: What the scenario may import.
+        seed: The seed to start with, if not the scenario's own.
+        remarks: What the options of the command have removed from the file.
+    """
+
+    source: str
     trusted: Trusted = False
+    seed: int | None = None
+    remarks: tuple[str, ...] = ()
+
+    @classmethod
+    def read(
+        cls,
+        path: Path,
+        overrides: tuple[str, ...] = (),
+        protocol: str | None = None,
+        trusted: Trusted = False,
+        seed: int | None = None,
+    ) -> Playground:
+        """Return the playground of a file as it is now, with the options of the command applied."""
+        loaded = load(path, overrides, protocol=protocol, trusted=trusted)
+        playground = cls(write_source(loaded), trusted, seed)
+        kept = notices_of(playground.own)
+        remarks = tuple(str(notice) for notice in notices_of(loaded) if notice not in kept)
+        return replace(playground, remarks=remarks)
 
     @cached_property
     def own(self) -> Scenario:
         """The scenario without the page's changes. Raises UserError if it cannot be played."""
-        scenario = load(self.path, self.overrides, protocol=self.protocol, trusted=self.trusted)
-        _check_playable(scenario.protocol.name)
+        scenario = read_source(self.source, self.trusted)
+        if max(scenario.seed, self.seed or 0) > MAX_SEED:
+            raise UserError(f"play takes seeds up to {MAX_SEED}; use `leadersim run --out`")
         return scenario
 
     @cached_property
     def lesson(self) -> Lesson | None:
-        """The lesson about this file, unless options have changed what its text describes."""
-        return None if self.overrides or self.protocol else lessons().get(self.path.resolve())
+        """The lesson about this scenario, if it is an unchanged example of the course."""
+        path = find_example(self.source)
+        return lessons().get(path) if path else None
 
     @cached_property
     def rows(self) -> dict[str, Playground]:
@@ -111,14 +130,10 @@ class Playground:
         if not self.lesson or not self.lesson.compares:
             return {}
         return {
-            path.stem: Playground(path)
+            path.stem: Playground(path.stem)
             for path in library()
             if path.parent == folder() / self.lesson.compares
         }
-
-    def named(self, name: str) -> Playground:
-        """Return this playground if the name is its own or empty, and otherwise that of a shipped example."""
-        return self if name in ("", self.own.name) else shipped(name)
 
     @cached_property
     def protocols(self) -> dict[str, tuple[str, dict[str, Any]]]:
@@ -152,9 +167,8 @@ class Playground:
         return True
 
     def _load(self, changes: Mapping[str, Any]) -> Scenario:
-        written = (f"{key}={json.dumps(value)}" for key, value in changes.items())
-        trusted = (NO_ELECTION,) if self.lesson else self.trusted
-        return load(self.path, (*self.overrides, *written), protocol=self.protocol, trusted=trusted)
+        written = [f"{key}={json.dumps(value)}" for key, value in changes.items()]
+        return from_dict(self.own._as_saved(), overrides=written, trusted=self.trusted)
 
     # From a setup to a scenario -----------------------------------------------------------------
 
@@ -168,50 +182,37 @@ class Playground:
             _, protocol = self.protocols[setup["protocol"]]
             if len(setup["faults"]) > MAX_FAULTS:
                 raise UserError(f"this page takes at most {MAX_FAULTS} faults; use `leadersim run`")
-            source = self.rows[setup["row"]] if setup.get("row") else self
-            faults = [source._fault(fault) for fault in setup["faults"]]
-            changes: dict[str, Any] = {"faults": faults}
+            base = self.rows[setup["row"]] if setup.get("row") else self
+            changes: dict[str, Any] = {"faults": write_faults(base.own, setup["faults"])}
             if protocol:
                 changes["protocol"] = protocol
             # Adding or removing a fault must not change what happens before it.
-            changes["warm_up"] = write_warm_up(source.own)
+            changes["warm_up"] = write_warm_up(base.own)
             if edited := setup.get("timeouts", {}).get(setup["protocol"]):
-                changes |= _override_timeouts(self._topology(setup["protocol"]), edited)
+                changes |= override_timeouts(self._topology(setup["protocol"]), edited)
             if setup["fenced"] is not None:
                 changes["workload.fenced"] = bool(setup["fenced"])
             # The file's conditions hold only for its own run. In a lesson, they would call harm "expected".
-            if self.lesson or {**setup, "seed": self.own.seed} != self._untouched():
+            if self.lesson or self._is_changed(setup):
                 changes |= {"preconditions": [], "expect": {}}
         except (KeyError, IndexError, TypeError, ValueError, AttributeError) as error:
             raise UserError(f"not a setup of this page: {error!r}") from None
         try:
-            return source._load(changes)
-        except ScenarioError as error:  # file positions and keys mean nothing on the page
-            raise UserError("; ".join(problem.message for problem in error.problems)) from None
+            return base._load(changes)
+        except ScenarioError as error:
+            raise UserError("; ".join(_reword(problem.message) for problem in error.problems)) from None
 
-    def _fault(self, edit: Mapping[str, Any]) -> dict[str, Any]:
-        """Return an entry of `faults:`, new or from the file, with the time, duration and nodes of `edit`."""
-        if edit["of"] is None:
-            kind = str(edit["kind"])
-            entry = {}
-            if kind not in EDITABLE:
-                raise ValueError(f"{kind} cannot be added by hand")
-        else:
-            kind = self.own.faults[edit["of"]].name
-            entry = dict(self.own.written["faults"][edit["of"]])
-        if edit["at"] is not None:
-            entry["at"] = self._written_time(float(edit["at"]), like=entry.get("at"))
-        if edit["who"] is not None and kind in EDITABLE:
-            entry |= _targeting(kind, entry.get(kind), [str(name) for name in edit["who"]])
-        if edit["for"] is not None:
-            entry["for"] = write_duration(float(edit["for"]) * SECOND, "s", MS)
-        return entry
+    def _is_changed(self, setup: Setup) -> bool:
+        """Return whether a setup describes another scenario than the file's. The seed does not count."""
+        untouched = self._untouched()
+        has_timeouts = bool(setup.get("timeouts", {}).get(setup["protocol"]))
+        return has_timeouts or any(setup[key] != untouched[key] for key in ("protocol", "fenced", "faults"))
 
-    def _written_time(self, at_s: float, like: object) -> str:
-        """Return a point in time for the scenario: as a time of day if the file had one in its place."""
-        if self.own.start_ns is not None and is_time_of_day(like):
-            return write_time_of_day(self.own.start_ns + round(at_s * 1000) * MS)
-        return write_duration(at_s * SECOND, "s", MS)
+    def _list_unchecked(self, setup: Setup) -> list[str]:
+        """Return the keys of the file's conditions that the verdict of a setup leaves out."""
+        if not self._is_changed(setup):
+            return []
+        return [key for key in ("expect", "preconditions") if getattr(self.own, key)]
 
     # The calls of the page ----------------------------------------------------------------------
 
@@ -224,18 +225,20 @@ class Playground:
         for key, (title, _) in self.protocols.items():
             topology = self._topology(key)
             titles[key] = title
-            timeouts[key] = _timeouts(topology)
+            timeouts[key] = list_timeouts(topology)
             notes[key] = _store_note(topology)
         rows = []
         for name, row in self.rows.items():
             setup = row._untouched() | {"row": name}
             rows.append({"title": row.own.title, "description": row.own.description, "setup": setup})
-        is_in_course = self.lesson is not None or self.path == shipped(FREE_PLAY).path
+        is_in_course = self.lesson is not None or self.source == FREE_PLAY
         return {
+            "source": self.source,
             "name": self.own.name,
             "title": self.own.title,
             "description": self.own.description,
-            "duration": self.own.duration_ns / 1e9,
+            "remarks": self.remarks,
+            "needs_trust": needs_trust(self.source),
             "protocols": titles,
             "timeouts": timeouts,
             "notes": notes,
@@ -250,23 +253,33 @@ class Playground:
     def _untouched(self) -> dict[str, Any]:
         """Return the setup of the file itself."""
         workload = self.own.workload
-        entries = NodeNames(self.own.names).in_value(self.own.written.get("faults", ()))  # as on the lanes
-        faults = zip(self.own.faults, entries, strict=True)
         return {
             "protocol": next(key for key, (_, block) in self.protocols.items() if not block),
-            "seed": self.own.seed,
+            "seed": self.own.seed if self.seed is None else self.seed,
             "fenced": getattr(workload.parameters, "fenced", None) if workload else None,
-            "faults": [_for_page(index, fault, entry) for index, (fault, entry) in enumerate(faults)],
+            "faults": list_faults(self.own),
             "timeouts": {},
         }
 
+    def choose(self, setups: Sequence[Setup]) -> int | None:
+        """Return the index of the first valid setup, or None. The page does not know what makes one valid."""
+        for index, setup in enumerate(setups):
+            try:
+                self.scenario(setup)
+            except UserError:
+                continue
+            return index
+        return None
+
     def draw(self, setup: Setup) -> dict[str, Any]:
         """Run a setup, and return the data of the lanes and the answer that `leadersim run` gives."""
-        result = self._run(setup)
+        result = self._run_on_screen(setup)
         return {
             **build_drawing(result.metrics),
             "answer": _shown(result._summary),
             "outcome": _outcome(result._summary),
+            "duration": result.scenario.duration_ns / 1e9,
+            "unchecked": self._list_unchecked(setup),
         }
 
     def glance(self, setup: Setup) -> dict[str, Any]:
@@ -312,11 +325,11 @@ class Playground:
 
     def look(self, setup: Setup, from_us: int, to_us: int) -> dict[str, Any]:
         """Return the messages, terms and timers between two times."""
-        return close_up(self._run(setup), int(from_us), int(to_us))
+        return close_up(self._run_on_screen(setup), int(from_us), int(to_us))
 
     def watch(self, setup: Setup, at_us: int) -> dict[str, Any]:
         """Return the data of the view of the cluster, for the whole run or for a part around `at_us`."""
-        result = self._run(setup)
+        result = self._run_on_screen(setup)
         assert result.excerpt is not None
         from_us, to_us = window(result, int(at_us), ANIMATED_MESSAGES)
         details = result.excerpt(from_us * 1000, to_us * 1000)
@@ -324,6 +337,9 @@ class Playground:
 
     def _run(self, setup: Setup) -> Result:
         return run(self.scenario(setup), seed=int(setup["seed"]))
+
+    def _run_on_screen(self, setup: Setup) -> Result:
+        return _run_once(self, json.dumps(setup, sort_keys=True))
 
     def copy(self, setup: Setup) -> str:
         """Return the scenario as YAML text, with one line for each key and each fault."""
@@ -337,12 +353,28 @@ class Playground:
         return "\n".join(lines) + "\n"
 
 
+def _reword(message: str) -> str:
+    """Return what is wrong with a setup, without the advice and the positions that suit only a file.
+
+    >>> _reword("found crash at 2s while the crash of line 7 is still active; end it first")
+    'found crash at 2s while an earlier crash is still active'
+    """
+    problem, _, _ = message.partition("; ")
+    return re.sub(r"the (\w+) of (line |faults\.)\d+", r"an earlier \1", problem)
+
+
 def _find_key_and_title(protocol: str) -> tuple[str, str]:
     """Return what the URL and the page call the file's own protocol. It replaces its first alternative."""
     for key, (title, block) in ALTERNATIVES.items():
         if block["name"] == protocol:
             return key, title
     return "own", protocol
+
+
+@lru_cache(maxsize=1)
+def _run_once(playground: Playground, setup: str) -> Result:
+    """Return the run of a setup in JSON. The page draws a run, and then asks for several close-ups of it."""
+    return playground._run(json.loads(setup))
 
 
 @cache
@@ -356,54 +388,6 @@ def _choose_seed(summary: Summary) -> int:
     downtime = summary.values("downtime")
     seeds = sorted(summary.above_zero("rejected_writes") or downtime, key=downtime.__getitem__)
     return seeds[len(seeds) // 2]
-
-
-def _timeouts(topology: Topology) -> list[dict[str, Any]]:
-    """Return the timeouts that the page can change. `values` has a number, or the ends of a range."""
-    offered = []
-    for declared in topology.main_timers():
-        value = getattr(topology.parameters, declared.name)
-        if isinstance(value, str | bool):
-            continue
-        values = list(value) if isinstance(value, tuple) else [value]
-        is_time = "duration" in declared.metadata["unit"]
-        if is_time:
-            values = [value_ns / SECOND for value_ns in values]
-        offered.append(
-            {"name": declared.name, "doc": declared.metadata["doc"], "seconds": is_time, "values": values}
-        )
-    return offered
-
-
-def _override_timeouts(topology: Topology, edited: Mapping[str, list[float]]) -> dict[str, object]:
-    """Return the overrides with which all of `_timeouts` have the values that the page shows."""
-    offered = {each["name"]: each for each in _timeouts(topology)}
-    if "timeout" in topology.scenario.written["protocol"]:  # the others would follow the main timer
-        edited = {**{name: each["values"] for name, each in offered.items()}, **edited}
-    return {f"protocol.{name}": _written_timeout(offered[name], numbers) for name, numbers in edited.items()}
-
-
-def _written_timeout(offered: Mapping[str, Any], numbers: list[float]) -> Any:
-    """Return the page's numbers for one of `_timeouts` as a scenario has them."""
-    is_time = offered["seconds"]
-    lowest = min(offered["values"]) / TIMEOUT_FACTOR
-    highest = max(offered["values"]) * TIMEOUT_FACTOR
-    written: list[str | float] = []
-    for number in map(float, numbers):
-        if not lowest <= number <= highest:
-            limits = f"{lowest:g} and {highest:g}"
-            if is_time:
-                limits = f"{_write_seconds(lowest)} and {_write_seconds(highest)}"
-            raise UserError(f"on this page, {offered['name']} must be between {limits}")
-        if is_time:
-            written.append(_write_seconds(number))
-        else:
-            written.append(int(number) if number.is_integer() else number)
-    return written if len(written) > 1 else written[0]
-
-
-def _write_seconds(seconds: float) -> str:
-    return write_duration(round(seconds * SECOND))
 
 
 def _store_note(topology: Topology) -> str:
@@ -457,35 +441,10 @@ def _outcome(summary: Summary) -> dict[str, Any]:
     }
 
 
-def example(link: str) -> tuple[Path, str]:
-    """Return the shipped scenario that a shared link refers to, and the link's fragment."""
-    fragment = urldefrag(link).fragment
-    return shipped(parse_qs(fragment).get("scenario", [""])[0]).path, fragment
-
-
-@cache
-def shipped(name: str) -> Playground:
-    """Return the playground of a shipped scenario, or of the first lesson if the name is empty.
-
-    Pages and links are untrusted, so they can name only shipped scenarios and never a file.
-    """
-    if not name:
-        return Playground(next(iter(lessons())))
-    files = [path for path in library() if path.stem == name]
-    if not files:
-        raise UserError(
-            f"this link refers to {name}, which is not a built-in example; ask the sender for the YAML file"
-        )
-    _check_playable(files[0].parent.name)  # by its folder, because a browser cannot even load the protocol
-    return Playground(files[0])
-
-
-def _check_playable(protocol: str) -> None:
-    if registry.is_hosted(protocol):
-        raise UserError(
-            f"{protocol} runs the real {protocol.title()}, which is too slow for play; "
-            "use `leadersim run --out`"
-        )
+@lru_cache(maxsize=32)
+def open_source(source: str) -> Playground:
+    """Return the playground of a source that a page has sent, or of the first lesson if it is empty."""
+    return Playground(source or next(iter(lessons())).stem)
 
 
 def reply(answer: Callable[..., Any], arguments: str | bytes) -> str:
@@ -493,50 +452,11 @@ def reply(answer: Callable[..., Any], arguments: str | bytes) -> str:
     try:
         response = answer(*json.loads(arguments))
     except (UserError, BusyLoop, TypeError, ValueError, OverflowError) as error:
-        message = str(error)
-        response = {"error": f"{message[:1].upper()}{message[1:]}."}
+        response = {"error": f"{error}."}
     except Exception as error:  # for example, from the user's own protocol
         traceback.print_exc()
         response = {"error": f"{type(error).__name__}: {error} (more in the terminal)"}
     return json.dumps(response, separators=(",", ":"), default=str)
-
-
-def _targeting(kind: str, before: Any, who: list[str]) -> dict[str, Any]:
-    """Return the keys of a fault that make it act on the nodes `who`."""
-    if kind == "partition":
-        return {kind: [who, ["others"]]}
-    if kind == "cut":  # in both directions
-        return {kind: {"from": who, "to": who}}
-    target = who if len(who) != 1 else who[0]
-    return {kind: before or SLOW, "node": target} if kind == "drift" else {kind: target}
-
-
-def _for_page(index: int, fault: Fault, entry: Mapping[str, Any]) -> dict[str, Any]:
-    """Return a fault of the file in the page's format. Values that the page cannot express are null."""
-    moves = fault.at is not None and fault.every is None
-    length = fault.duration_ns
-    return {
-        "of": index,
-        "kind": fault.name,
-        "moves": moves,
-        "at": None if fault.fixed_at is None else fault.fixed_at / 1e9,
-        "for": length / 1e9 if moves and isinstance(length, int) else None,
-        "who": _who(fault.name, entry) if fault.name in EDITABLE else None,
-    }
-
-
-def _who(kind: str, entry: Mapping[str, Any]) -> list[str] | None:
-    """Return the nodes of a fault, or None if the page cannot express its selector."""
-    selector: Any = entry.get("node" if kind == "drift" else kind)
-    if kind == "partition":  # the page can only separate some nodes from all others
-        if len(selector) != 2 or selector[1] not in ("others", ("others",)):
-            return None
-        selector = selector[0]
-    if isinstance(selector, str):
-        return [selector]
-    if isinstance(selector, tuple | list) and all(isinstance(node, str) for node in selector):
-        return list(selector)
-    return None
 
 
 def _flow(value: Any) -> str:

@@ -10,6 +10,7 @@ from __future__ import annotations
 import hmac
 import re
 import sys
+from collections.abc import Callable
 from concurrent.futures import BrokenExecutor, CancelledError
 from functools import partial
 from http.server import BaseHTTPRequestHandler, ThreadingHTTPServer
@@ -17,12 +18,14 @@ from pathlib import Path
 from threading import Lock
 from typing import Any
 
-from leadersim._play.playground import CALLS, Playground, reply
+from leadersim._play.playground import CALLS, Playground, open_source, reply
+from leadersim._play.source import find_example
 from leadersim._sweep.pools import LocalPool, cores
 from sim.errors import UserError
 
 FILES = {"/": "text/html", "/play.js": "text/javascript", "/play.css": "text/css"}
-MAX_REQUEST_BYTES = 100_000
+MAX_REQUEST_BYTES = 2_000_000
+"""A call includes its scenario, which may have 1 MB."""
 IDLE_TIMEOUT_S = 30
 """A connection that sends nothing for this long is closed. Each open connection occupies a thread."""
 LOOPBACK = re.compile(r"(localhost|127\.0\.0\.1|\[::1\])(:[0-9]+)?", re.IGNORECASE)
@@ -34,14 +37,19 @@ POLICY = (
 
 
 class PlayServer(ThreadingHTTPServer):
-    """Serves one playground, and the shipped examples, until it is shut down."""
+    """Serves the user's scenario, and those that links describe, until it is shut down."""
 
     daemon_threads = True
     allow_reuse_address = sys.platform != "win32"  # there it would let two servers listen on one port
 
-    def __init__(self, playground: Playground, token: str, port: int = 0) -> None:
-        """Listen on `port`, or on any free port if it is 0. Raise OSError if it is in use."""
-        self.playground = playground
+    def __init__(self, read: Callable[[], Playground], token: str, port: int = 0) -> None:
+        """Listen on `port`, or on any free port if it is 0. Raise OSError if it is in use.
+
+        `read` returns the user's scenario. It is called again whenever the page is loaded.
+        """
+        self._read = read
+        self._served: dict[str, Playground] = {}  # each version of the user's scenario, by its source
+        self._find("")
         self.token = token
         self._running = Lock()
         self._submitting = Lock()
@@ -54,13 +62,30 @@ class PlayServer(ThreadingHTTPServer):
         """The URL of the page."""
         return f"http://127.0.0.1:{self.server_port}/"
 
-    def answer(self, call: str, name: str, *arguments: Any) -> Any:
-        """Execute a call. `glance` comes for many seeds and runs in workers; others run here, one by one."""
-        playground = self.playground.named(name)
+    def answer(self, call: str, source: str, *arguments: Any) -> Any:
+        """Execute a call. `glance` comes for many seeds and runs in workers; other runs take turns."""
+        playground = self._find(str(source))
         if call == "glance":
             return self._glance(playground, arguments)
+        if call == "choose":  # it runs nothing, and a button must not wait for a run
+            return playground.choose(*arguments)
         with self._running:
             return getattr(playground, call)(*arguments)
+
+    def _find(self, source: str) -> Playground:
+        """Return the playground of a source, or of the user's file as it is now if the source is empty.
+
+        Only a source that was read from that file gets the trust that the user gave to it.
+        """
+        if not source:
+            playground = self._read()
+            return self._served.setdefault(playground.source, playground)
+        if source in self._served:
+            return self._served[source]
+        # A link may also give the user's scenario by its name, unless that is the name of an example.
+        if not find_example(source) and any(each.own.name == source for each in [*self._served.values()]):
+            return self._find("")
+        return open_source(source)
 
     def _glance(self, playground: Playground, arguments: tuple[Any, ...]) -> Any:
         workers = None

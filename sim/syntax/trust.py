@@ -17,6 +17,8 @@ from sim.untrusted.files import RefusedLink, is_below, resolve_untrusted
 
 Trusted = bool | Collection[str]
 """Whether a scenario is trusted, or the modules (as `mine:SPEC`) and files that it may use."""
+_NO_ELECTION = "leadersim._play.no_election:SPEC"
+"""The protocol of the course's first lesson. It is part of leadersim, so a copy of the lesson may name it."""
 
 
 @dataclass(slots=True)
@@ -46,7 +48,7 @@ class Trust:
     def check_module(self, target: str) -> None:
         """Raise ValueError unless the module of `module:Attribute` may be imported."""
         name = target.partition(":")[0].strip()
-        if name not in find_modules(self._listed):
+        if target != _NO_ELECTION and name not in find_modules(self._listed):
             self._require_trust(
                 f"'{target}' refers to Python code, and a scenario may run code only if you trust the "
                 f"scenario: {Argument.TRUSTED.given(True)}"

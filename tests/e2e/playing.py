@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from functools import partial
 from pathlib import Path
 from threading import Thread
 from typing import Any
@@ -14,9 +15,9 @@ from tests.e2e.browsing import Page
 TOKEN = "a-token"
 
 
-def serving(path: Path, *overrides: str) -> Iterator[PlayServer]:
+def serving(path: Path, *overrides: str, **options: Any) -> Iterator[PlayServer]:
     """Serve a scenario while a test runs."""
-    server = PlayServer(Playground(path, overrides), TOKEN)
+    server = PlayServer(partial(Playground.read, path, overrides, **options), TOKEN)
     Thread(target=server.serve_forever, daemon=True).start()
     yield server
     server.shutdown()
@@ -36,6 +37,14 @@ class Play(Page):
         main = self.page.locator("main")
         self.until(lambda: main.get_attribute("data-digest") not in ("", None, but))
         return str(main.get_attribute("data-digest"))
+
+    def copy(self, name: str) -> str:
+        """Click "Copy link" or "Copy YAML", and return what it has copied."""
+        self.context.grant_permissions(["clipboard-read", "clipboard-write"])
+        button = self.page.get_by_role("button", name=name)
+        button.click()
+        self.page.get_by_role("button", name="Copied").wait_for()
+        return str(self.page.evaluate("navigator.clipboard.readText()"))
 
     def headline(self, holds: str) -> None:
         """Wait for words in the headline."""

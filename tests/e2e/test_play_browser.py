@@ -414,7 +414,10 @@ def test_what_a_file_or_a_link_says_stays_text(browser: Any, tmp_path: Path) -> 
     about = f'{{at: 2s..3s, description: "{EVIL}", '
     file.write_text(text.replace("{at: 2s..3s, ", about), "utf-8")
     for served in serving(file):
-        opened = Play(browser, served, f"seed=1&protocol={EVIL}&crash={EVIL}@3:4")
+        opened = Play(browser, served, f"seed=1&protocol={EVIL}")
+        opened.headline("cannot be opened")
+        assert EVIL in opened.page.locator("main").inner_text()
+        opened.page.goto(f"{served.address}#seed=1&crash={EVIL}@3:4")
         opened.headline("This setup cannot be run")
         assert EVIL.lower() in opened.page.locator("main").inner_text().lower()
         assert opened.page.locator("img").count() == 0

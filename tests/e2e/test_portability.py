@@ -75,7 +75,7 @@ def test_the_other_commands_run(without_posix: Python) -> None:
         "from pathlib import Path\nfrom leadersim._cli import status\n"
         "from leadersim._play.server import Playground, PlayServer\n"
         f"assert [status(command.split()) for command in {[*codes]}] == {[*codes.values()]}\n"
-        "with PlayServer(ground := Playground(Path('toy.yaml')), '') as server:\n"
+        "ground = Playground.read(Path('toy.yaml'))\nwith PlayServer(lambda: ground, '') as server:\n"
         "    server.answer('glance', '', ground.start()['setup'])\n"
     )
     done = without_posix(code)

@@ -55,7 +55,7 @@ def test_commands_with_workers(theirs: Path, tmp_path: Path, arguments: str) -> 
     [
         f"{ALWAYS_WORKERS}leadersim.sweep('s.yaml', seeds=range(8), jobs=2)",
         "from pathlib import Path\nfrom leadersim._play.server import Playground, PlayServer\n"
-        "with PlayServer(ground := Playground(Path('s.yaml')), '') as server:\n"
+        "ground = Playground.read(Path('s.yaml'))\nwith PlayServer(lambda: ground, '') as server:\n"
         "    server.answer('glance', '', ground.start()['setup'])",
         pytest.param(
             "import leadersim\nleadersim.run('s.yaml', protocol='tests.addons.hosted.lock:THREAD')",

@@ -29,7 +29,7 @@ def test_the_list_of_metrics_has_a_lower_bound(file: Path) -> None:
 
 
 def test_the_playground_has_a_lower_bound(file: Path) -> None:
-    ground = Playground(file)
+    ground = Playground.read(file)
 
     assert ground.glance(ground.start()["setup"])["texts"][1].startswith("> ")
 

@@ -37,7 +37,7 @@ import psutil
 
 import leadersim
 from leadersim._fuzz.search import FuzzSearch, FuzzStats, FuzzTarget, SearchLimits
-from leadersim._play.playground import shipped
+from leadersim._play.playground import open_source
 from leadersim._play.server import PlayServer
 from leadersim._run.loading import from_dict
 from leadersim._sweep.planning import PACKED_RUNS_MIN
@@ -394,7 +394,7 @@ _FOLLOWED = """() => {
 
 def drags(rounds: int) -> Iterator[Measurement]:
     """A fault is dragged in `leadersim play`, a run of 60 s with five nodes: when the lanes have followed."""
-    playground = shipped("five-nodes-and-a-store")
+    playground = open_source("five-nodes-and-a-store")
     setup = playground.start()["setup"]
     run = Turns({"run": lambda: playground.draw(setup), "trials": _ten_trials()}, rounds)
     yield cpu_ratio(
@@ -405,7 +405,7 @@ def drags(rounds: int) -> Iterator[Measurement]:
         return
     from playwright.sync_api import sync_playwright
 
-    with PlayServer(playground, "token") as server, sync_playwright() as playwright:
+    with PlayServer(lambda: playground, "token") as server, sync_playwright() as playwright:
         Thread(target=server.serve_forever, daemon=True).start()
         page = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS).new_page()
         page.goto(f"{server.address}#seed=1&partition=leader@12:18&token=token")

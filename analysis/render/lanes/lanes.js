@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of ba20a91436ae261543be700eef5676a06c59720e3c809f708e546b1d2ab091ea
+/* built by `make -C page bundles` from sources with a hash of 7e82a391c51620638999fb44533b28b8b0dced6aa567cfc2318993d09484ae81
   With Preact:
   The MIT License (MIT)
   

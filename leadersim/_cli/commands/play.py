@@ -56,20 +56,26 @@ def play(
 
     The page is served locally, and no data leaves this machine.
     """
-    from leadersim._play.playground import FREE_PLAY, Playground, example
+    from leadersim._play.playground import FREE_PLAY, Playground, open_source
     from leadersim._play.server import PlayServer
+    from leadersim._play.source import find_source
 
     if len(protocols) > 1:
         raise click.UsageError("--protocol takes one name here; the page has tabs for the others")
-    changes = overrides if seed is None else (*overrides, f"seed={seed}")
+    has_options = seed is not None or bool(overrides or protocols)
     if scenario is None:
-        scenario = FREE_PLAY if changes or protocols else "#"  # a link without an example opens the course
-    file, fragment = example(scenario) if "#" in scenario else (_file(scenario), "")
-    request = Request.of(trust, paths=(scenario,), protocols=protocols, overrides=changes)
-    playground = Playground(file, changes, request.protocol, request.trusted)
-    own = playground.own  # report scenario errors in the terminal
+        scenario = FREE_PLAY if has_options else "#"  # a link without an example opens the course
+    _, is_link, fragment = scenario.partition("#")
+    if is_link and has_options:
+        raise click.UsageError("a link describes a whole run, so it takes no --seed, --set or --protocol")
+    request = Request.of(trust, paths=(scenario,), protocols=protocols, overrides=overrides)
+    if is_link:
+        read = partial(Playground, open_source(find_source(fragment)).source, trust)
+    else:
+        read = partial(Playground.read, _file(scenario), overrides, request.protocol, request.trusted, seed)
+    own = read().own  # report scenario errors in the terminal
     say(f"{own.name}: {' '.join((own.title or own.description).split())}")
-    with _listening(partial(PlayServer, playground, secrets.token_urlsafe(16)), port) as server:
+    with _listening(partial(PlayServer, read, secrets.token_urlsafe(16)), port) as server:
         address = f"{server.address}#{'&'.join(filter(None, (fragment, f'token={server.token}')))}"
         say(address, "Press Ctrl-C to stop.")
         if not no_browser:

@@ -1,9 +1,10 @@
 // The course: its menu, the text of a lesson, and the table that compares the approaches.
 import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { counted } from '../drawing';
+import { isSame } from './address';
 import { ask } from './engine';
-import { type ComparisonTable, type Lesson, type Start, isSame } from './setup';
-import { type State, act, change, restart, set, visit } from './state';
+import type { ComparisonTable, Lesson, Start } from './setup';
+import { type State, act, change, notify, restart, visit } from './state';
 
 export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
   const names = [...menu.map((each) => each.name), free_play], index = names.indexOf(name);
@@ -23,6 +24,16 @@ export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
   );
 }
 
+/** The student's choice in a lesson. It outlasts a reload, but is no part of a link, where it would give another student a hint. */
+function usePrediction(name: string, { choices }: Lesson): [string, (key: string) => void] {
+  const item = `prediction ${name}`, [prediction, setPrediction] = useState(sessionStorage.getItem(item) ?? '');
+  const predict = (key: string) => {
+    sessionStorage.setItem(item, key);
+    setPrediction(key);
+  };
+  return [prediction in choices ? prediction : '', predict];
+}
+
 interface LessonProps {
   state: State;
   lesson: Lesson;
@@ -34,7 +45,7 @@ interface LessonProps {
 
 /** The student predicts, watches, and reads the answer. The steps share one place below the question, as high as the highest, so that the lanes do not shift. */
 export function LessonText({ state: { start, setup, acted }, lesson, watching, reveal }: LessonProps) {
-  const [prediction, predict] = useState(''), steps = useRef<HTMLDivElement>(null);
+  const [prediction, predict] = usePrediction(start.name, lesson), steps = useRef<HTMLDivElement>(null);
   const next = start.menu[start.menu.findIndex(({ name }) => name === start.name) + 1];
   const isChanged = !start.rows.length && !isSame(setup, lesson.after);
   let step = 'predict';
@@ -106,11 +117,11 @@ export function Comparison({ state: { start, setup } }: { state: State }) {
     const measure = async () => {
       const cells = start.rows.length * Object.keys(start.protocols).length;
       for (let count = 1; isShown && count <= start.compared_seeds * cells; count++) {
-        const measured = await ask('compare', start.name, count);
+        const measured = await ask('compare', start.source, count);
         if (measured) show({ table: measured, seeds: count / cells });
       }
     };
-    measure().catch((error: Error) => set({ error: error.message }));
+    measure().catch((error: Error) => notify('top', error.message));
     return () => { isShown = false; };
   }, [start]);
   const isBusy = seeds < start.compared_seeds;

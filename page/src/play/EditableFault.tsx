@@ -5,7 +5,7 @@ import { type Layout, textWidth } from '../layout';
 import { FixedFault, type FaultSpan, frames, overlaps } from '../Faults';
 import { onActivate } from '../Lanes';
 import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
-import { leaderAt, now, editFault as change, editSelected, remove, set } from './state';
+import { beginStep, deadline, leaderAt, now, editFault as change, editSelected, remove, set } from './state';
 
 const SHORTEST = 0.5, FIRST = 0.3;
 const isClient = (name: string) => [...now().view.clients, ...now().view.resources].includes(name);
@@ -33,13 +33,18 @@ export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetu
 
 export function EditableFault({ g, all, span, fault, view, selected }: { g: Layout; all: FaultSpan[]; span: FaultSpan; fault: FaultSetup; view: RunView; selected: boolean }) {
   if (!fault.moves) return <FixedFault g={g} all={all} span={span} />;
-  const end = view.end / 1e6, start = span.from / 1e6, length = (span.to - span.from) / 1e6;
+  const end = view.end / 1e6, last = deadline(view), start = span.from / 1e6, length = (span.to - span.from) / 1e6;
   // Clients and stores stay on their side of a partition when it is moved.
   const clients = (fault.who ?? []).filter(isClient);
   const names = [...span.lanes.map((lane) => view.nodes[lane]), ...clients];
   const description = `${names.join(', ')} ${span.what} from ${formatInstant(span.from, g.timeOfDay)} for ${length.toFixed(1)} s`;
   const hasTargets = fault.who !== null, alone = span.lanes.length === 1;
-  const moved = (at: number) => ({ at: clamp(at, FIRST, end - (fault.for ?? SHORTEST)) });
+  // A fault that lasts to the end of the scenario still does after it was moved. Any other keeps its length.
+  const lastsToEnd = fault.for !== null && start + fault.for > last - 0.001;
+  const moved = (to: number) => {
+    const at = +clamp(to, FIRST, last - (lastsToEnd ? SHORTEST : fault.for ?? SHORTEST)).toFixed(3);
+    return lastsToEnd ? { at, for: start + fault.for! - at } : { at };
+  };
   const ended = (to: number) => ({ at: start, for: clamp(to, SHORTEST, end - start) });
 
   const drag = (part: 'body' | 'start' | 'end') => (down: PointerEvent) => {
@@ -50,12 +55,17 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
     const grabbed = g.at(down.clientX - box.left) / 1e6;
     set({ selected: fault });
     svg.setPointerCapture(down.pointerId);
+    let hasMoved = false;
     const move = (e: PointerEvent) => {
+      // A click only selects the fault, even if the pointer trembles.
+      if (!hasMoved && Math.hypot(e.clientX - down.clientX, e.clientY - down.clientY) < 2) return;
+      if (!hasMoved) beginStep();
+      hasMoved = true;
       const by = g.at(e.clientX - box.left) / 1e6 - grabbed;
       // During a drag the targets are node names. `settle` in state.ts later replaces the leader's name with "leader".
       const who = hasTargets ? { who: names } : {};
       if (part === 'end') editSelected({ ...who, ...ended(length + by) });
-      else if (part === 'start') { const at = clamp(start + by, FIRST, start + length - SHORTEST); editSelected({ ...who, at, for: start + length - at }); }
+      else if (part === 'start') { const at = clamp(start + by, FIRST, Math.min(last, start + length) - SHORTEST); editSelected({ ...who, at, for: start + length - at }); }
       else { const lane = g.lane(e.clientY - box.top); editSelected({ ...moved(start + by), ...(hasTargets && alone && lane >= 0 ? { who: [view.nodes[lane], ...clients] } : who) }); }
     };
     const up = () => ['pointermove', 'pointerup', 'pointercancel'].forEach((name, i) => svg.removeEventListener(name, (i ? up : move) as EventListener));
@@ -132,9 +142,9 @@ function AddToPartition({ g, all, span, lane, activate }: { g: Layout; all: Faul
 export function Suggestion({ g, view, activate }: { g: Layout; view: RunView; activate: (at: number, length: number) => void }) {
   const lane = view.leaderships.at(-1)?.[0];
   if (lane === undefined) return null;
-  const row = g.rows[lane], x = g.x(view.end * 0.2), w = g.x(view.end * 0.5) - x;
+  const row = g.rows[lane], end = deadline(view), x = g.x(end * 0.2e6), w = g.x(end * 0.5e6) - x;
   const label = `Partition ${row.name} here`;
-  const act = () => activate(view.end * 0.2e-6, view.end * 0.3e-6);
+  const act = () => activate(end * 0.2, end * 0.3);
   return (
     <g class="suggestion" role="button" tabindex={0} aria-label={`Partition ${row.name}`} onClick={act} onKeyDown={onActivate(act)}>
       <rect x={x} width={w} y={row.y + 2} height={row.height - 4} rx="8" />

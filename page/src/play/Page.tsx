@@ -1,29 +1,30 @@
 // The page of `leadersim play`.
-import type { ComponentChildren } from 'preact';
 import { useMemo, useRef } from 'preact/hooks';
 import { Player, openingTime } from '../cluster/Player';
 import { Lanes } from '../Lanes';
 import { ExcerptPanel } from '../ExcerptPanel';
 import { type Excerpt, hue } from '../drawing';
-import { layout } from '../layout';
 import { Comparison, LessonText, Menu } from './Course';
 import { EditableFault, Suggestion, spansOf } from './EditableFault';
+import { Failure, Messages } from './Messages';
 import { Seeds } from './Seeds';
-import { Timeouts } from './Timeouts';
+import { Timeouts, describeTimeout } from './Timeouts';
+import { Tool } from './Tool';
+import { isSame } from './address';
 import { editor } from './editor';
 import { ask } from './engine';
-import { type Answer, type Outcome, type RunView, TOOLS, isSame, toAddress, tone } from './setup';
-import { type State, act, add, change, leaderAt, loadAnimation, openExcerpt, now, open, editSelected, set, trySeeds } from './state';
+import { type Answer, type Outcome, type RunView, TOOLS, tone } from './setup';
+import { type State, addValid, change, inTurn, link, loadAnimation, newFault, notify, now, open, openExcerpt, set, trySeeds, undo } from './state';
 
 export function Page({ state }: { state: State }) {
   const { start, setup, view, of, error } = state, { lesson } = start;
   return (
     <main class={state.late ? 'late' : ''} data-digest={view && of === setup ? view.digest : ''}>
       {start.menu.length > 0 && <Menu start={start} />}
-      {lesson ? <LessonText key={start.name} state={state} lesson={lesson} watching={state.watching} reveal={showAnswer} /> : <Subject state={state} />}
+      {lesson ? <LessonText key={start.source} state={state} lesson={lesson} watching={state.watching} reveal={showAnswer} /> : <Subject state={state} />}
       {start.rows.length > 0 && state.acted && <Comparison state={state} />}
       {view && <Run state={state} />}
-      {!view && (error ? <ErrorMessage error={error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></ErrorMessage> : <p>Simulating…</p>)}
+      {!view && (error ? <Failure title="This setup cannot be run." error={error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></Failure> : <p>Simulating…</p>)}
     </main>
   );
 }
@@ -40,24 +41,27 @@ function Run({ state }: { state: State }) {
   const results = <><Figures rows={view.answer.figures} /><Findings state={state} /></>;
   const controls = (
     <>
+      <Messages state={state} at="faults" />
       <div class="tools">
         {Object.keys(TOOLS).filter((kind) => TOOLS[kind].icon).map((kind) => <Tool key={kind} kind={kind} stage={() => stage.current!.querySelector('svg')!} />)}
         {(!lesson || lesson.offers_fencing) && setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
       </div>
       <Timeouts offered={start.timeouts[setup.protocol]} setup={setup} />
+      <Messages state={state} at="timeouts" />
     </>
   );
   return (
     <>
       {Object.keys(start.protocols).length > 1 && <Protocols state={state} />}
       {lesson ? <Verdict state={state} /> : <Headline state={state} />}
+      <Messages state={state} at="top" />
       <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || (of !== setup && !state.error)} load={(at) => void loadAnimation(at)}
         cue={state.cue ?? opening} editor={editor} reveal={state.watching ? showAnswer : undefined}>
         <div ref={stage} class="stage">
           <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={magnify} onBackground={() => set({ selected: null })}
             overlay={(g) => <>
               {shown.flatMap(({ fault, spans }, i) => spans.map((span, k) => <EditableFault key={`${i} ${k}`} g={g} all={all} span={span} fault={fault} view={view} selected={fault === selected} />))}
-              {!shown.length && !lesson && <Suggestion g={g} view={view} activate={(at, length) => add('partition', at, length, ['leader'])} />}
+              {!shown.length && !lesson && <Suggestion g={g} view={view} activate={(at, length) => inTurn('faults', () => addValid([newFault('partition', at, length, ['leader'])]))} />}
             </>} />
         </div>
         {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} hidesFields={!!lesson} close={() => set({ panel: null })} />}
@@ -66,13 +70,14 @@ function Run({ state }: { state: State }) {
       {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary>{results}</details> : results)}
       {runs && <Seeds runs={runs} seed={setup.seed} />}
       <footer>
-        <button disabled={!state.steps} onClick={() => history.back()}>Undo</button>
-        <button onClick={() => void trySeeds()}>Try 100 seeds</button>
+        <button disabled={!state.earlier.length} onClick={() => inTurn('footer', undo)}>Undo</button>
+        <button disabled={!!state.error} onClick={() => void trySeeds()}>Try 100 seeds</button>
         <button onClick={() => open(setup.seed + 1)}>Another seed</button>
-        <Copy name="Copy YAML" text={() => ask('copy', start.name, setup)} />
-        <Copy name="Copy link" text={async () => location.href} />
-        <span>{start.name}, seed {setup.seed}, {view.digest.slice(0, 8)}{lesson && ". A seed fixes the random choices of a run."}</span>
+        <Copy name="Copy YAML" text={() => ask('copy', start.source, now().setup)} />
+        <Copy name="Copy link" text={copyLink} />
+        <span>{start.name}, seed {setup.seed}{of === setup && `, ${view.digest.slice(0, 8)}`}{lesson && ". A seed fixes the random choices of a run."}</span>
       </footer>
+      <Messages state={state} at="footer" />
     </>
   );
 }
@@ -85,20 +90,28 @@ function magnify(excerpt: Excerpt) {
 
 /** The title and the description of the file. The description tells of its faults, so it is hidden once they have changed. */
 function Subject({ state: { start, setup } }: { state: State }) {
-  if (!start.title && !start.description) return null;
-  const isOutdated = start.name !== start.free_play && toAddress('', { ...start.setup, faults: setup.faults }) !== toAddress('', start.setup);
-  return <p class="subject">{start.title && <b>{start.title} </b>}<span class={isOutdated ? 'outdated' : ''}>{start.description}</span></p>;
+  const isOutdated = start.source !== start.free_play && !isSame({ ...start.setup, faults: setup.faults }, start.setup);
+  return <>
+    {(start.title || start.description) && <p class="subject">{start.title && <b>{start.title} </b>}<span class={isOutdated ? 'outdated' : ''}>{start.description}</span></p>}
+    {start.remarks.map((remark) => <p class="subject"><b>Note </b>{remark}</p>)}
+  </>;
 }
 
-/** The protocol selector. Below each name is the outcome of the current faults on that protocol, unless it would give a lesson's answer away. */
-function Protocols({ state: { start, setup, view, outcomes } }: { state: State }) {
+/** The protocol selector. Below each name are its main timeout and the outcome of the current faults on that protocol, unless it would give a lesson's answer away. */
+function Protocols({ state: { start, setup, view, of, error, outcomes } }: { state: State }) {
+  const findOutcome = (key: string) => {
+    if (key === setup.protocol && error) return { of: setup, outcome: error };
+    return key === of.protocol && outcomes[key]?.of !== setup ? { of, outcome: view.outcome } : outcomes[key];
+  };
   return (
     <fieldset class="protocols">
       <legend class="sr-only">Protocol</legend>
       {Object.entries(start.protocols).map(([key, name]) => (
         <label key={key}>
           <input type="radio" name="protocol" checked={key === setup.protocol} onChange={() => change({ protocol: key })} />
-          <span class={key === setup.protocol || outcomes[key]?.of === setup ? '' : 'old'}>{name}{!start.lesson && <OutcomeLabel of={key === setup.protocol ? view.outcome : outcomes[key]?.outcome} />}</span>
+          <span class={findOutcome(key)?.of === setup ? '' : 'old'}>
+            {name}<i>{describeTimeout(start.timeouts[key], setup.timeouts[key])}</i>{!start.lesson && <OutcomeLabel of={findOutcome(key)?.outcome} />}
+          </span>
         </label>
       ))}
     </fieldset>
@@ -116,23 +129,26 @@ function OutcomeLabel({ of }: { of?: Outcome | string }) {
 }
 
 /** The conclusion of `leadersim run`, and a suggestion for what to try next. */
-function Headline({ state: { setup, view, error } }: { state: State }) {
-  const { answer, outcome } = view, canFence = setup.fenced === false && outcome.findings.some(({ code }) => code === 'stale-write');
-  if (error) return <ErrorMessage error={error} />;
-  const isQuiet = !setup.faults.length && !outcome.findings.length && !view.outages.length && view.leaderships.length > 0;
+function Headline({ state: { start, of, view, error } }: { state: State }) {
+  const { answer, outcome } = view, canFence = of.fenced === false && outcome.findings.some(({ code }) => code === 'stale-write');
+  if (error) return <CannotRun />;
+  const isQuiet = !of.faults.length && !outcome.findings.length && !view.outages.length && view.leaderships.length > 0;
+  // Free play is there to be changed, and its conditions only say that nothing happens otherwise.
+  const unchecked = start.source === start.free_play ? '' : view.unchecked.map((key) => `“${key}:”`).join(' and ');
   return (
     <div class="headline" aria-live="polite" data-status={answer.status}>
       {isQuiet ? <NoFaults view={view} /> : <div class="conclusion">
         <h1><em class={tone(outcome.findings)}>{answer.label}</em> {answer.text}</h1>
         {canFence && <button class="link" onClick={() => change({ fenced: true })}>Reject stale writes with fencing tokens</button>}
       </div>}
+      {unchecked && <p class="unchecked">You changed the scenario, so this verdict does not include its {unchecked}.</p>}
     </div>
   );
 }
 
 /** The result of a lesson's run in one line, with the harm that the lesson is about. A student would take "FAILED" for a mark. */
 function Verdict({ state: { start, view: { answer, outcome }, error } }: { state: State }) {
-  if (error) return <ErrorMessage error={error} />;
+  if (error) return <p class="verdict">This setup cannot be run. The faded cluster and timeline show an earlier setup.</p>;
   const harm = answer.findings.find(({ code }) => code === start.lesson!.harm);
   const isUnsafe = outcome.findings.some(({ severity }) => severity === 'unsafe');
   return <p class="verdict" aria-live="polite">{isUnsafe && <b class="anomaly">Unsafe</b>} {harm?.text ?? answer.text}</p>;
@@ -162,10 +178,10 @@ function Findings({ state: { start, view, of } }: { state: State }) {
   );
 }
 
-export const ErrorMessage = ({ error, children }: { error: string; children?: ComponentChildren }) => (
-  <div class="headline" role="alert">
+const CannotRun = () => (
+  <div class="headline">
     <h1>This setup cannot be run.</h1>
-    <p>{error} {children}</p>
+    <p>The faded cluster and timeline show an earlier setup.</p>
   </div>
 );
 
@@ -176,64 +192,16 @@ const NoFaults = ({ view }: { view: RunView }) => (
   </div>
 );
 
-/** Return a contender that no fault affects at a time in seconds, or else the first one. */
-function runningAt(view: RunView, at: number): string {
-  const part = view.parts.find(([lane, , condition, , from, to]) => lane < view.contenders && !condition && from <= at * 1e6 && at * 1e6 < to);
-  return view.nodes[part?.[0] ?? 0];
-}
-
-/** A button for a kind of fault. Drag it onto a lane, or click it to apply the fault to the leader. */
-function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {
-  const { label, length, icon } = TOOLS[kind];
-  const fit = (end: number) => Math.min(length, end / 3);
-  const click = () => {
-    const { start: { lesson }, setup, view } = now(), end = view.end / 1e6, lasts = fit(end);
-    if (lesson && isSame(setup, lesson.before) && lesson.after.faults[setup.faults.length]?.kind === kind) return act();
-    // A further fault begins halfway through the last one, because the interesting failures need two at once.
-    const last = setup.faults.at(-1), at = last?.at == null ? end / 6 : last.at + (last.for ?? lasts) / 2;
-    const from = Math.min(at, end - lasts - 0.5);
-    add(kind, from, lasts, [leaderAt(view, from) < 0 ? runningAt(view, from) : 'leader']);
-  };
-  const grab = (down: PointerEvent) => {
-    if (down.button) return;
-    const tool = down.currentTarget as HTMLElement;
-    let added = false, moved = false;
-    tool.setPointerCapture(down.pointerId);
-    const move = (e: PointerEvent) => {
-      moved ||= Math.hypot(e.clientX - down.clientX, e.clientY - down.clientY) > 6;
-      const { view } = now(), box = stage().getBoundingClientRect(), g = layout(view, box.width);
-      const lane = g.lane(e.clientY - box.top), end = view.end / 1e6, lasts = fit(end);
-      if (!moved || lane < 0) return;
-      const at = Math.min(end - lasts, Math.max(0.3, g.at(e.clientX - box.left) / 1e6 - lasts / 4)), who = [view.nodes[lane]];
-      if (added) editSelected({ at, who });
-      else add(kind, at, lasts, who);
-      added = true;
-    };
-    tool.addEventListener('pointermove', move);
-    const up = (e: PointerEvent) => {
-      tool.removeEventListener('pointermove', move);
-      if (!moved && e.type === 'pointerup') click();
-    };
-    tool.addEventListener('pointerup', up, { once: true });
-    tool.addEventListener('pointercancel', up, { once: true });
-  };
-  return (
-    <button class="tool" onPointerDown={grab} onKeyDown={(e) => { if (e.key === 'Enter' || e.key === ' ') { e.preventDefault(); click(); } }}>
-      <svg width="16" height="16" aria-hidden="true"><path d={icon} /></svg>{label}
-    </button>
-  );
-}
-
 function Copy({ name, text }: { name: string; text: () => Promise<string> }) {
-  const copy = async (e: Event) => {
-    const button = e.currentTarget as HTMLElement;
-    try {
-      await navigator.clipboard.writeText(await text());
-      button.textContent = 'Copied';
-      setTimeout(() => (button.textContent = name), 1200);
-    } catch (error) {
-      set({ error: (error as Error).message });
-    }
-  };
-  return <button onClick={(e) => void copy(e)}>{name}</button>;
+  const copy = (button: HTMLElement) => inTurn('footer', async () => {
+    await navigator.clipboard.writeText(await text());
+    button.textContent = 'Copied';
+    setTimeout(() => (button.textContent = name), 1200);
+  });
+  return <button onClick={(e) => copy(e.currentTarget)}>{name}</button>;
+}
+
+async function copyLink(): Promise<string> {
+  if (now().start.needs_trust) notify('footer', 'The link does not include your own code. Whoever opens it needs the same Python module, and must pass --trust.');
+  return link();
 }

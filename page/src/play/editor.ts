@@ -2,7 +2,7 @@
 import type { Action, Editor } from '../cluster/Cluster';
 import { spansOf } from './EditableFault';
 import { type FaultSetup, TOOLS } from './setup';
-import { add, change, editFault, now, remove } from './state';
+import { addValid, change, deadline, editFault, inTurn, newFault, now, place, remove } from './state';
 
 const ENDINGS: Record<string, string> = { crash: 'Restart', pause: 'Resume', partition: 'Heal the partition', drift: 'Correct the clock' };
 
@@ -14,13 +14,13 @@ function inEffect(node: string, at: number): FaultSetup[] {
 }
 
 function begin(label: string, kind: string, at: number, who: string[]): Action[] {
-  const { view, setup } = now(), end = view.end / 1e6, from = at / 1e6;
+  const { view, setup } = now(), end = deadline(view), from = at / 1e6;
+  if (from >= end) return [];
   // A pause and a slow clock do their harm when they end. The other faults last until the user ends them.
   const length = kind === 'pause' || kind === 'drift' ? Math.min(TOOLS[kind].length, end / 3) : end - from;
-  // A scenario allows one partition at a time, and one fault of a kind on each node.
-  const mayConflict = (other: FaultSetup) => other.kind === kind && (kind === 'partition' || other.who?.some((name) => name === 'leader' || who.includes(name)));
-  const untilLater = setup.faults.filter(mayConflict).map((other) => (other.at ?? 0) - from).filter((wait) => wait > 0);
-  return from < end ? [{ label, apply: () => add(kind, from, Math.min(length, ...untilLater), who) }] : [];
+  // If it would conflict with a later fault, it ends where that one begins.
+  const waits = setup.faults.map((other) => (other.at ?? 0) - from).filter((wait) => 0 < wait && wait < length).sort((a, b) => b - a);
+  return [{ label, apply: () => inTurn('faults', () => addValid([length, ...waits].map((each) => newFault(kind, from, each, who)))) }];
 }
 
 /** Return the action that moves a node to the side that a partition has cut off, or else that of a new partition. */
@@ -28,12 +28,13 @@ function partition(node: string, at: number): Action[] {
   const { view, setup } = now(), from = at / 1e6, isPartition = ({ kind, who }: FaultSetup) => kind === 'partition' && who !== null;
   const side = view.nodes.filter((other) => inEffect(other, at).some(isPartition));
   if (!side.length) return begin(TOOLS.partition.label, 'partition', at, [node]);
+  if (from >= deadline(view)) return [];
   const old = inEffect(side[0], at).find(isPartition)!, lasted = from - old.at!;
   const who = [...side, node, ...old.who!.filter((name) => view.clients.includes(name))];
   const faults = setup.faults.flatMap((fault) => {
     if (fault !== old) return [fault];
-    const joined = { ...old, at: from, for: old.for! - lasted, who };
-    return lasted < 0.001 ? [joined] : [{ ...old, for: lasted }, joined];
+    const joined = place({ ...old, at: from, for: old.for! - lasted, who });
+    return lasted < 0.001 ? [joined] : [place({ ...old, for: lasted }), joined];
   });
   return [{ label: `Join the side of ${side.join(', ')}`, apply: () => change({ faults }) }];
 }

@@ -7,9 +7,9 @@ type Ask = (call: string, text: string) => Promise<string>;
 const { worker } = document.documentElement.dataset;
 const send = worker ? inBrowser(worker) : inProcess();
 
-/** `scenario` names the file that is served or a shipped example. If it is empty, the engine chooses. */
-export async function ask<Name extends keyof Calls>(call: Name, scenario: string, ...args: Parameters<Calls[Name]>): Promise<ReturnType<Calls[Name]>> {
-  const reply = JSON.parse(await send(call, JSON.stringify([scenario, ...args])));
+/** `source` is that of `Start`. If it is empty, the engine reads the file that it serves, or opens the course. */
+export async function ask<Name extends keyof Calls>(call: Name, source: string, ...args: Parameters<Calls[Name]>): Promise<ReturnType<Calls[Name]>> {
+  const reply = JSON.parse(await send(call, JSON.stringify([source, ...args])));
   if (reply?.error) throw Error(reply.error);
   return reply;
 }
@@ -19,7 +19,7 @@ function inProcess(): Ask {
   const fragment = location.hash.slice(1), token = new URLSearchParams(fragment).get('token');
   if (token) {
     localStorage.setItem('token', token);
-    history.replaceState(null, '', '#' + fragment.split('&').filter((part) => !part.startsWith('token=')).join('&'));
+    history.replaceState(history.state, '', '#' + fragment.split('&').filter((part) => !part.startsWith('token=')).join('&'));
   }
   return async (call, body) => {
     const answer = await fetch(call, { method: 'POST', headers: { 'X-Token': localStorage.getItem('token') ?? '' }, body }).catch(() => null);

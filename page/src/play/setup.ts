@@ -1,4 +1,4 @@
-// The user's setup and its encoding in a URL. leadersim/_play/playground.py turns a setup into a scenario.
+// The user's setup, and what the engine answers. leadersim/_play/playground.py turns a setup into a scenario.
 import type { Animation, CloseUp, Drawing } from '../drawing';
 
 /** A fault, with times in seconds. `of` is its index in the file, or null if it is new. Other null fields keep the file's value. */
@@ -8,7 +8,9 @@ export interface Setup { row?: string; protocol: string; seed: number; fenced: b
 /** A parameter that the user can change: one number or the two ends of a range, in `seconds` or without a unit. */
 export interface Timeout { name: string; doc: string; seconds: boolean; values: number[] }
 export interface Start {
-  name: string; title: string; description: string; duration: number; setup: Setup;
+  /** The scenario that the page starts from, as a link has it. With a setup, it decides everything that the page shows. */
+  source: string;
+  name: string; title: string; description: string; remarks: string[]; needs_trust: boolean; setup: Setup;
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
   compared_seeds: number;
   /** The examples under which a lesson compares the protocols. */
@@ -28,13 +30,15 @@ export interface Answer {
   figures: [label: string, text: string][];
   findings: { code: string; severity: Severity; text: string }[];
 }
-export interface RunView extends Drawing { answer: Answer; outcome: Outcome }
+/** A run may go on after its `duration` in seconds. `unchecked` has the keys of the file's conditions that its verdict leaves out. */
+export interface RunView extends Drawing { answer: Answer; outcome: Outcome; duration: number; unchecked: string[] }
 /** The serious findings of a run, the most severe first, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
 export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[] }
 /** The table that compares protocols. Each row has a run to watch, whose `setup` names its example and its protocol. */
 export interface ComparisonTable { columns: string[]; rows: { cells: string[]; setup: Setup }[]; notes: string[] }
 export interface Calls {
   start: () => Start;
+  choose: (setups: Setup[]) => number | null;
   draw: (setup: Setup) => RunView;
   glance: (setup: Setup) => Outcome;
   compare: (count: number) => ComparisonTable | null;
@@ -58,41 +62,3 @@ export const TOOLS: Record<string, { label: string; past: string; length: number
   drift: { label: 'Slow clock', past: 'slow clock', length: 25, icon: 'M8 2.5a5.5 5.5 0 1 0 .01 0M8 5v3.2l2 1.3' },
   cut: { label: 'Cut', past: 'link cut', length: 15, icon: '' },
 };
-
-const round = (s: number | null) => (s === null ? '' : +s.toFixed(3));
-
-/** Encode a setup, as in `scenario=leader-crash&protocol=raft&seed=7&fence=on&raft.heartbeat_interval=0.1&partition=leader,n2@12:18` (at 12 s, for 18 s). */
-export function toAddress(name: string, setup: Setup): string {
-  const faults = setup.faults.map((fault) => `${fault.of ?? fault.kind}=${(fault.who ?? []).map(encodeURIComponent).join(',')}@${round(fault.at)}:${round(fault.for)}`);
-  const fence = setup.fenced === null ? [] : [`fence=${setup.fenced ? 'on' : 'off'}`];
-  const timeouts = Object.entries(setup.timeouts).flatMap(([protocol, changed]) => Object.entries(changed).map(([name, values]) => `${protocol}.${name}=${values}`));
-  return [`scenario=${name}`, ...(setup.row ? [`row=${setup.row}`] : []), `protocol=${setup.protocol}`, `seed=${setup.seed}`, ...fence, ...timeouts, ...faults].join('&');
-}
-
-/** Return whether two setups differ at most in their seeds. */
-export const isSame = (one: Setup, other: Setup) => toAddress('', { ...one, seed: other.seed }) === toAddress('', other);
-
-/** Decode a setup; the default is the first of the lesson, or else the file's own. */
-export function fromAddress(text: string, start: Start): Setup {
-  const parameters = new URLSearchParams(text), seed = parameters.get('seed');
-  const own = start.rows.find(({ setup }) => setup.row === parameters.get('row'))?.setup ?? start.setup;
-  if (!seed) return start.lesson?.before ?? own;
-  const faults: FaultSetup[] = [];
-  for (const [key, value] of parameters) {
-    const [, who, at, length] = /^([^@]*)@([\d.]*):([\d.]*)$/.exec(value) ?? [];
-    const fault = own.faults[Number(key || NaN)] ?? (key in TOOLS ? { of: null, kind: key, moves: true } : null);
-    if (fault && who !== undefined) faults.push({ ...fault, who: who ? who.split(',') : null, at: at ? +at : null, for: length ? +length : null });
-  }
-  const timeouts: Setup['timeouts'] = {};
-  for (const [protocol, offered] of Object.entries(start.timeouts)) {
-    for (const { name, values } of offered) {
-      const given = parameters.get(`${protocol}.${name}`)?.split(',').map(Number);
-      if (given?.length === values.length) (timeouts[protocol] ??= {})[name] = given;
-    }
-  }
-  const protocol = parameters.get('protocol') ?? '';
-  return {
-    protocol: protocol in start.protocols ? protocol : own.protocol, seed: Math.max(0, parseInt(seed)) || 0, faults, timeouts,
-    row: own.row, fenced: own.fenced === null ? null : parameters.has('fence') ? parameters.get('fence') === 'on' : own.fenced,
-  };
-}

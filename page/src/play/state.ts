@@ -1,8 +1,12 @@
 // The state of the page. At most one run is in progress at a time, and the next one always uses the newest setup.
 import type { Cue } from '../cluster/Player';
 import type { Animation, CloseUp, Excerpt } from '../drawing';
+import { fromAddress, isSame, toAddress } from './address';
 import { ask } from './engine';
-import { type Outcome, type RunView, type FaultSetup, type Setup, type Start, fromAddress, isSame, toAddress } from './setup';
+import type { FaultSetup, Outcome, RunView, Setup, Start } from './setup';
+
+/** Where a message is shown: beside the controls that caused it. */
+export type Place = 'top' | 'faults' | 'timeouts' | 'footer';
 
 export interface State {
   start: Start;
@@ -11,7 +15,9 @@ export interface State {
   of: Setup; // the setup that `view` was computed from
   late: boolean; // `view` is outdated, because the next run is slow or failed
   leaving: boolean; // the address names another scenario, which is being loaded
-  error: string;
+  error: string; // why the link or the setup cannot be run
+  place: Place; // of the control that made the setup
+  notice: { place: Place; text: string } | null; // any other message, until the next change
   selected: FaultSetup | null;
   panel: (CloseUp & { excerpt: Excerpt }) | null;
   animation: { of: RunView; data: Animation } | null;
@@ -20,10 +26,10 @@ export interface State {
   runs: [seed: number, outcome: Outcome][] | null;
   acted: boolean; // the action of the lesson has been taken
   watching: boolean; // its run is being played, and the answer is held back
-  steps: number; // the number of changes that can be undone
+  earlier: Setup[]; // the setups that Undo returns to, valid or not
 }
 
-let state = { error: '', late: false, selected: null, panel: null, animation: null, cue: null, outcomes: {}, runs: null, steps: 0 } as unknown as State;
+let state = { error: '', notice: null, late: false, selected: null, panel: null, animation: null, cue: null, outcomes: {}, runs: null, earlier: [] } as unknown as State;
 let redraw = () => {}, queued = false;
 export const now = () => state;
 
@@ -34,37 +40,64 @@ export function set(part: Partial<State>) {
   queueMicrotask(() => { queued = false; redraw(); });
 }
 
+export const notify = (place: Place, text: string) => set({ notice: { place, text } });
+
+// The address ---------------------------------------------------------------------------------------
+
+// The address always describes the whole scenario, so it cannot tell a reload to read the user's file again.
+// The entry of the browser's history says that instead: it survives a reload, but is no part of a link.
+let isServed = false, addressTimer = 0;
+/** The start of the digest that the link has promised for a setup. */
+let promised: { of: Setup; digest: string } | null = null;
+
 export function begin(draw: () => void) {
   redraw = draw;
-  addEventListener('popstate', () => void followAddress());
-  void followAddress();
+  addEventListener('popstate', () => void followAddress(false));
+  void followAddress(history.state?.isServed === true);
 }
 
 /** Open another lesson or example. */
-export function visit(name: string) {
-  location.hash = `scenario=${name}`;
+export function visit(source: string) {
+  writeAddress();
+  location.hash = `scenario=${source}`;
 }
 
-/** Show the scenario and the setup that the address names. */
-async function followAddress() {
-  const address = location.hash.slice(1), name = new URLSearchParams(address).get('scenario') ?? '';
-  let { start } = state;
-  clearTimeout(settleTimer);
-  if (name !== start?.name) {
-    set({ late: true, leaving: true });
-    try {
-      start = await ask('start', name);
-    } catch (error) {
-      return set({ error: (error as Error).message, leaving: false });
-    }
-    if (address !== location.hash.slice(1)) return; // the user has moved on
-    set({ start, view: undefined, error: '', panel: null, animation: null, cue: null, outcomes: {}, steps: 0 });
-  }
-  const setup = fromAddress(address, start), acted = start.lesson !== null && includesAction(setup, start);
-  history.replaceState(null, '', '#' + toAddress(start.name, setup));
-  set({ steps: Math.max(0, state.steps - 1), selected: null, leaving: false, acted, watching: false });
-  change({ row: undefined, ...setup });
+function writeAddress() {
+  clearTimeout(addressTimer);
+  if (state.setup && !state.leaving) history.replaceState({ isServed }, '', '#' + toAddress(state.start.source, state.setup));
 }
+
+/** Return a link to the scenario on the screen. With the digest of its run, the page that opens it can tell if it gets another. */
+export function link(): string {
+  const { start, setup, view, of } = state, digest = of === setup ? `&digest=${view.digest.slice(0, 8)}` : '';
+  return `${location.origin}${location.pathname}#${toAddress(start.source, setup)}${digest}`;
+}
+
+/** Show the scenario and the setup that the address names. If the page `rereads` the user's file and that has changed, show the file instead. */
+async function followAddress(rereads: boolean) {
+  const address = location.hash.slice(1), parts = new URLSearchParams(address), source = parts.get('scenario') ?? '';
+  const hasMovedOn = () => address !== location.hash.slice(1);
+  clearTimeout(settleTimer);
+  clearTimeout(addressTimer);
+  set({ late: true, leaving: true });
+  try {
+    const isKnown = source === state.start?.source, start = isKnown ? state.start : await ask('start', rereads ? '' : source);
+    if (hasMovedOn()) return;
+    const isEdited = rereads && source !== '' && source !== start.source;
+    const setup = fromAddress(isEdited ? '' : address, start), digest = parts.get('digest');
+    isServed = rereads || !source || history.state?.isServed === true || (isKnown && isServed);
+    promised = digest && !isEdited ? { of: setup, digest } : null;
+    if (!isKnown) set({ start, view: undefined, error: '', panel: null, animation: null, cue: null, outcomes: {} });
+    set({ earlier: [], leaving: false });
+    restore(setup);
+    writeAddress();
+    if (isEdited) notify('top', 'The served scenario has changed. This is its new run, without the changes that you made on this page.');
+  } catch (error) {
+    if (!hasMovedOn()) set({ start: undefined, setup: undefined, error: (error as Error).message, leaving: false });
+  }
+}
+
+// Lessons ------------------------------------------------------------------------------------------
 
 /** Return whether the action of a lesson has been taken in a setup. Faults of the student's own leave the question open. */
 function includesAction(setup: Setup, { lesson, rows }: Start): boolean {
@@ -95,31 +128,100 @@ export function restart() {
 
 // Changes ------------------------------------------------------------------------------------------
 
+/** Change the setup, as one step that can be undone. */
 export function change(part: Partial<Setup>) {
-  generation++;
-  set({ setup: { ...state.setup, ...part }, runs: null });
+  beginStep();
+  amend(part);
+}
+
+export const beginStep = () => set({ earlier: [...state.earlier, state.setup] });
+
+/** Change the setup within the current step. */
+function amend(part: Partial<Setup>) {
+  const [key, ...others] = Object.keys(part), hasOwnPlace = !others.length && (key === 'faults' || key === 'timeouts');
+  show({ ...state.setup, ...part }, hasOwnPlace ? key : 'top');
   // A student may also take the action with the ordinary controls, such as a tab or the switch for fencing.
   const { lesson } = state.start;
   if (lesson && !state.acted && isSame(state.setup, lesson.after)) beginWatching();
+}
+
+function show(setup: Setup, place: Place) {
+  generation++;
+  // During a drag, an error stays until a position can be run. Otherwise it would flicker.
+  set({ setup, place, error: isPressed ? state.error : '', notice: null, runs: null });
+  // Browsers limit how often the address may change.
+  clearTimeout(addressTimer);
+  addressTimer = window.setTimeout(writeAddress, 100);
   waiting = true;
   if (!busy) void rerun();
 }
 
+/** Show a setup from a link or from an earlier step. A lesson does not play its run again. */
+function restore(setup: Setup, place: Place = 'top') {
+  set({ selected: null, acted: state.start.lesson !== null && includesAction(setup, state.start), watching: false });
+  show(setup, place);
+}
+
+export function undo() {
+  const setup = state.earlier.at(-1);
+  if (!setup) return;
+  set({ earlier: state.earlier.slice(0, -1) });
+  restore(setup, 'footer');
+}
+
+let lastAction = Promise.resolve();
+
+/** Do something after the earlier clicks have taken effect. Some of them first have to ask the engine what is valid. */
+export function inTurn(place: Place, action: () => void | Promise<void>) {
+  lastAction = lastAction.then(action).catch((error: Error) => notify(place, error.message));
+}
+
+/** Return the first of some changes that gives a valid setup, if any does. */
+export async function findValid<Part extends Partial<Setup>>(parts: Part[]): Promise<Part | undefined> {
+  const { start, setup } = state, index = await ask('choose', start.source, parts.map((part) => ({ ...setup, ...part })));
+  if (state.start !== start) throw Error('Another scenario was opened before your change took effect.');
+  return index === null ? undefined : parts[index];
+}
+
+/** The faults that the user has placed. Those of a file or a link keep their targets as they are written. */
+const placed = new WeakSet<FaultSetup>();
+
+/** Return a fault as the user has placed it, at whole milliseconds like the faults of a scenario. */
+export function place(fault: FaultSetup): FaultSetup {
+  const round = (seconds: number | null) => (seconds === null ? null : +seconds.toFixed(3));
+  const rounded = { ...fault, at: round(fault.at), for: round(fault.for) };
+  placed.add(rounded);
+  return rounded;
+}
+
 export function editFault(old: FaultSetup, part: Partial<FaultSetup>) {
-  const changed = { ...old, ...part };
-  change({ faults: state.setup.faults.map((fault) => (fault === old ? changed : fault)) });
+  beginStep();
+  set({ selected: old });
+  editSelected(part);
+}
+
+/** Edit the selected fault within the current step. A drag must not hold a reference to it, because `settle` may replace it between two moves. */
+export function editSelected(part: Partial<FaultSetup>) {
+  const { selected, setup } = state;
+  if (!selected) return;
+  const changed = place({ ...selected, ...part });
+  amend({ faults: setup.faults.map((fault) => (fault === selected ? changed : fault)) });
   set({ selected: changed });
 }
 
-/** Edit the selected fault. A drag must not hold a reference to it, because `settle` may replace it between two moves. */
-export function editSelected(part: Partial<FaultSetup>) {
-  if (state.selected) editFault(state.selected, part);
+export const newFault = (kind: string, at: number, length: number, who: string[]) => place({ of: null, kind, moves: true, at, for: length, who });
+
+export function add(fault: FaultSetup) {
+  change({ faults: [...state.setup.faults, fault] });
+  set({ selected: fault });
 }
 
-export function add(kind: string, at: number, length: number, who: string[]) {
-  const added = { of: null, kind, moves: true, at, for: length, who };
-  change({ faults: [...state.setup.faults, added] });
-  set({ selected: added });
+/** Add the first of some faults that the scenario allows. For example, it allows only one partition at a time. */
+export async function addValid(candidates: FaultSetup[]) {
+  const valid = await findValid(candidates.map((fault) => ({ faults: [...state.setup.faults, fault] })));
+  if (valid) add(valid.faults.at(-1)!);
+  else if (state.error) notify('faults', 'No fault can be added while the setup cannot be run. Undo your last change first.');
+  else notify('faults', 'There is no room for this fault. Shorten or remove another one first.');
 }
 
 export function remove(old: FaultSetup) {
@@ -129,20 +231,22 @@ export function remove(old: FaultSetup) {
 
 // Rerunning ----------------------------------------------------------------------------------------
 
+const OTHER_RUN = 'This is not the run that the sender of the link saw. The link was edited, or was made with another version of leadersim or of the protocol.';
 let busy = false, waiting = false, settleTimer = 0;
 
 async function rerun() {
   busy = true;
   clearTimeout(settleTimer);
-  while (waiting) {
+  while (waiting && state.setup) {
     waiting = false;
-    const { start, setup: of } = state, slow = setTimeout(() => set({ late: true }), 700);
+    const { start, setup: of } = state, slow = setTimeout(() => set({ late: true }), 300);
     try {
-      const view = await ask('draw', start.name, of);
+      const view = await ask('draw', start.source, of);
       if (state.start === start) set({ view, of, error: '', late: false });
+      if (promised?.of === of && of === state.setup && !view.digest.startsWith(promised.digest)) notify('top', OTHER_RUN);
       if (state.watching && !state.cue && of === state.setup) set({ cue: consequences(view, of) });
     } catch (error) {
-      if (state.start === start) set({ error: (error as Error).message, late: true });
+      if (state.setup === of) set({ error: (error as Error).message, late: true, panel: null });
     }
     clearTimeout(slow);
   }
@@ -155,8 +259,9 @@ function consequences(view: RunView, { faults }: Setup): Cue {
   const margin = view.end / 16, from = Math.max(0, (faults.at(-1)?.at ?? 0) * 1e6 - 1.5 * margin);
   const firstHarms = [...new Set(view.anomalies.map(([, what]) => what))].map((kind) => view.anomalies.find(([, what]) => what === kind)![0]);
   const changes = view.leaderships.flatMap(([, began, ended]) => [began, ended]).filter((at) => at < view.end);
-  const last = Math.max(from + 3 * margin, ...firstHarms, ...changes, view.stale[0]?.[1] ?? 0, view.refused[0]?.[1] ?? 0);
-  return { from, to: Math.min(view.end, last + margin / 2) };
+  const write = Math.max(view.stale[0]?.[1] ?? 0, view.refused[0]?.[1] ?? 0), last = Math.max(from + 3 * margin, ...firstHarms, ...changes, write);
+  // Later messages would push a decisive write out of the log.
+  return { from, to: last === write ? write : Math.min(view.end, last + margin / 2) };
 }
 
 /** Return the lane of the leader at a time in seconds, or -1 if there is none. A leader at 0 was elected in the warm-up. */
@@ -164,38 +269,40 @@ export function leaderAt(view: RunView, at: number): number {
   return view.leaderships.filter(([, from, to]) => (from === 0 || from < at * 1e6) && to >= at * 1e6).at(-1)?.[0] ?? -1;
 }
 
-/** Once editing pauses: generalise the targets, record an undo step, refresh the excerpt, and run the other protocols. */
+/** A fault that is placed on the node that leads at its start targets "leader", so that it means the same under other seeds and protocols. */
+function generalise(fault: FaultSetup, view: RunView): FaultSetup {
+  if (!placed.has(fault) || !fault.who || fault.at === null) return fault;
+  const leader = view.nodes[leaderAt(view, fault.at)], who = [...new Set(fault.who.map((name) => (name === leader ? 'leader' : name)))];
+  return who.join() === fault.who.join() ? fault : place({ ...fault, who });
+}
+
+/** Return the time in seconds before which a fault must begin. A run can end before its duration, or go on after it. */
+export const deadline = (view: RunView) => Math.min(view.end / 1e6, view.duration);
+
+/** Once editing pauses: generalise the targets, refresh the excerpt, and run the other protocols. */
 async function settle() {
-  const { setup, view, panel, start } = state;
-  if (!view || state.of !== setup || state.leaving) return;
-  // A fault on the node that led at its start targets "leader", so that it means the same under other seeds and protocols.
-  const generalised = setup.faults.map((fault) => {
-    if (!fault.who || fault.at === null) return fault;
-    const leader = view.nodes[leaderAt(view, fault.at)], who = [...new Set(fault.who.map((name) => (name === leader ? 'leader' : name)))];
-    return who.join() === fault.who.join() ? fault : { ...fault, who };
-  });
-  if (generalised.some((fault, i) => fault !== setup.faults[i])) {
-    const selected = state.selected && generalised[setup.faults.indexOf(state.selected)];
-    change({ faults: generalised });
-    return set({ selected });
+  const { setup, view, of, panel, start } = state;
+  if (!setup || !view || state.leaving) return;
+  if (of === setup) {
+    const faults = setup.faults.map((fault) => generalise(fault, view));
+    if (faults.some((fault, i) => fault !== setup.faults[i])) {
+      const selected = state.selected && faults[setup.faults.indexOf(state.selected)];
+      amend({ faults });
+      return set({ selected });
+    }
+    const again = panel && view.excerpts.find((excerpt) => excerpt[4] === panel.excerpt[4]);
+    if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
   }
-  const address = '#' + toAddress(start.name, setup);
-  if (location.hash !== address) {
-    history.pushState(null, '', address);
-    set({ steps: state.steps + 1 });
-  }
-  const again = panel && view.excerpts.find((excerpt) => excerpt[4] === panel.excerpt[4]);
-  if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
   if (start.lesson) return; // its tabs show no outcomes
   await Promise.all(Object.keys(start.protocols).map(async (protocol) => {
-    const outcome = await ask('glance', start.name, { ...setup, protocol }).catch((error: Error) => error.message);
+    const outcome = await ask('glance', start.source, { ...setup, protocol }).catch((error: Error) => error.message);
     if (state.setup === setup) set({ outcomes: { ...state.outcomes, [protocol]: { of: setup, outcome } } });
   }));
 }
 
 export async function openExcerpt(excerpt: Excerpt) {
-  const of = state.of, closeUp = await ask('look', state.start.name, of, excerpt[2], excerpt[3]);
-  if (state.view && state.of === of) set({ panel: { excerpt, ...closeUp } });
+  const of = state.of, closeUp = await ask('look', state.start.source, of, excerpt[2], excerpt[3]);
+  if (state.view && state.of === of && !state.error) set({ panel: { excerpt, ...closeUp } });
 }
 
 let isPressed = false;
@@ -204,14 +311,14 @@ for (const type of ['pointerdown', 'pointerup', 'pointercancel']) addEventListen
 /** Fetch the messages and timers of the run on screen, around a time in µs. */
 export async function loadAnimation(at: number): Promise<void> {
   const { start, view, of, setup } = state;
-  if (of !== setup && !state.error) return; // another run is about to replace it
+  if (!setup || (of !== setup && !state.error)) return; // another run is about to replace it
   // The engine answers one call at a time, and the lanes must follow a fault that is being dragged.
   if (state.selected && isPressed) return void setTimeout(() => state.view === view && void loadAnimation(at), 100);
   try {
-    const data = await ask('watch', start.name, of, Math.round(at));
+    const data = await ask('watch', start.source, of, Math.round(at));
     if (state.view === view) set({ animation: { of: view, data } });
   } catch (error) {
-    if (state.view === view) set({ error: (error as Error).message });
+    if (state.view === view) notify('top', (error as Error).message);
   }
 }
 
@@ -226,10 +333,10 @@ export async function trySeeds() {
   set({ runs: [] });
   await Promise.all(Array.from({ length: 4 }, async () => {
     while (next < SEED_COUNT && started === generation) {
-      const seed = next++, outcome = await ask('glance', start.name, { ...setup, seed });
+      const seed = next++, outcome = await ask('glance', start.source, { ...setup, seed });
       if (started === generation) set({ runs: [...(state.runs ?? []), [seed, outcome]] });
     }
-  })).catch((error: Error) => set({ error: error.message }));
+  })).catch((error: Error) => started === generation && notify('footer', error.message));
 }
 
 /** Open another seed. The dot plot stays, since the faults are the same. */

@@ -72,7 +72,7 @@ def test_each_row_replays_and_no_output_has_a_secret(run_check: Run) -> None:
                 )
     assert (status(["run", "out/partition.yaml"]), status(["run", "out/partition-survived.yaml"])) == (1, 0)
     assert status(["explain", "out/coordinator-outage.yaml"]) in (0, 1)  # 3 is "nothing to explain"
-    assert Playground(Path("out/pause.yaml")).start()
+    assert Playground.read(Path("out/pause.yaml")).start()
     saved = [path.read_text() for path in Path("out").iterdir()]
     assert "hunter2" not in "".join([text, errors, *saved, leadersim.check("a.yaml").as_markdown()])
 

@@ -15,7 +15,7 @@ from analysis.render.lanes import build_drawing
 from leadersim import run, sweep
 from leadersim._cli import status
 from leadersim._play.course import lessons, menu
-from leadersim._play.playground import FREE_PLAY, Playground, example, shipped
+from leadersim._play.playground import FREE_PLAY, Playground, open_source
 from sim.errors import UserError
 from sim.scenario import find
 from sim.trace.records import Campaigned
@@ -24,7 +24,7 @@ from tests.support.paths import ROOT
 
 @cache
 def start(name: str) -> dict[str, Any]:
-    return shipped(name).start()
+    return open_source(name).start()
 
 
 def check_answer(name: str, is_true: dict[str, bool]) -> None:
@@ -47,11 +47,11 @@ class Student:
         return {**setup, "seed": self.seed, "faults": faults}
 
     def metrics(self, name: str, step: str = "after", **changes: Any) -> Any:
-        return run(shipped(name).scenario(self.setup(name, step, **changes)), seed=self.seed).metrics
+        return run(open_source(name).scenario(self.setup(name, step, **changes)), seed=self.seed).metrics
 
     def outcome(self, name: str, step: str = "after", **changes: Any) -> tuple[set[str], float]:
         """Return the codes of the serious findings, and the downtime."""
-        outcome = shipped(name).glance(self.setup(name, step, **changes))
+        outcome = open_source(name).glance(self.setup(name, step, **changes))
         return {finding["code"] for finding in outcome["findings"]}, outcome["values"][2]
 
     def harms(self, name: str, step: str = "after", **changes: Any) -> set[str]:
@@ -59,9 +59,9 @@ class Student:
 
     def election(self, name: str) -> tuple[str, int, dict[str, Any]]:
         """Return the winner of the last election, its time in microseconds, and the messages around it."""
-        drawn = shipped(name).draw(self.setup(name))
+        drawn = open_source(name).draw(self.setup(name))
         lane, at_us, from_us, to_us, *_ = drawn["excerpts"][-1]
-        return drawn["nodes"][lane], at_us, shipped(name).look(self.setup(name), from_us, to_us)
+        return drawn["nodes"][lane], at_us, open_source(name).look(self.setup(name), from_us, to_us)
 
 
 @pytest.fixture(
@@ -82,7 +82,7 @@ def test_the_course_is_what_show_lists_first(capsys: pytest.CaptureFixture[str])
 
     assert listed[: len(menu())] == [(entry["name"], entry["title"]) for entry in menu()]
     assert list(lessons()) == find("course")
-    assert example("#")[0] == find("course")[0]
+    assert open_source("").source == find("course")[0].stem
 
 
 def test_lessons_are_few_and_short() -> None:
@@ -103,7 +103,7 @@ def test_a_lesson_comes_with_the_source_files_that_it_names() -> None:
 
 def test_an_example_with_other_settings_is_no_lesson() -> None:
     """The lesson's text would describe another run."""
-    assert Playground(find("04-lease")[0], ("protocol.ttl=6s",)).start()["lesson"] is None
+    assert Playground.read(find("04-lease")[0], ("protocol.ttl=6s",)).start()["lesson"] is None
 
 
 def test_a_leader_prevents_lost_updates(student: Student) -> None:
@@ -334,17 +334,17 @@ def test_the_last_lesson_has_the_runs_of_the_shipped_comparison() -> None:
     """tests/scenarios/test_comparison.py checks the conclusions that the lesson draws from them."""
     compared = sweep("comparison", protocols=["raft", "lease", "zookeeper"], seeds=1, jobs=1)
     runs, table = compared.runs, compared._summary.as_dict()["text"]["figures"][0]["rows"]
-    shown: Any = shipped("16-comparison").compare(len(runs))
+    shown: Any = open_source("16-comparison").compare(len(runs))
 
     assert [row["cells"] for row in shown["rows"]] == [[*row[2:5], *row[6:]] for row in table]  # no downtime
     for row, protocol, digest in zip(runs.scenario, runs.protocol, runs.digest, strict=True):
-        assert shipped("16-comparison").draw(cell(row, protocol) | {"seed": 0})["digest"] == digest
+        assert open_source("16-comparison").draw(cell(row, protocol) | {"seed": 0})["digest"] == digest
 
 
 @pytest.mark.slow
 def test_a_separate_store_needs_fencing() -> None:
     """A pause interrupts a write in about half of the runs."""
-    lesson, in_need = shipped("16-comparison"), set()
+    lesson, in_need = open_source("16-comparison"), set()
     for protocol in lesson.protocols:
         scenario = lesson.scenario(cell("paused-leader", protocol))
         if any(run(scenario, seed=seed).metrics["rejected_writes"] for seed in range(5)):
@@ -372,14 +372,16 @@ def test_a_changed_timeout_leaves_the_others_as_the_page_shows_them() -> None:
     shown = {each["name"]: each["values"] for each in page["timeouts"]["lease"]}
     setup = page["setup"] | {"protocol": "lease", "timeouts": {"lease": {"ttl": [8]}}}
 
-    parameters = shipped("crashed-leader").scenario(setup).protocol.parameters
+    parameters = open_source("crashed-leader").scenario(setup).protocol.parameters
 
     assert [parameters.renew_interval / 1e9] == shown["renew_interval"]
 
 
 def test_a_row_cannot_name_a_file() -> None:
     with pytest.raises(UserError, match="not a setup"):
-        shipped("16-comparison").scenario(cell("paused-leader", "raft") | {"row": str(find("03-raft")[0])})
+        open_source("16-comparison").scenario(
+            cell("paused-leader", "raft") | {"row": str(find("03-raft")[0])}
+        )
 
 
 @pytest.mark.slow

@@ -16,7 +16,7 @@ import pytest
 
 from leadersim import run
 from leadersim._cli import status
-from leadersim._play.playground import Playground, example
+from leadersim._play.playground import Playground, open_source
 from leadersim._play.server import PlayServer
 from leadersim._run.loading import from_dict, load, loads
 from protocols.api import MS
@@ -45,14 +45,14 @@ NEW = {"of": None, "kind": "partition", "at": 3.0, "for": 1.0, "who": ["leader"]
 def ground(tmp_path: Path) -> Playground:
     """Return a playground of a file."""
     (tmp_path / "short.yaml").write_text(FILE, "utf-8")
-    return Playground(tmp_path / "short.yaml")
+    return Playground.read(tmp_path / "short.yaml")
 
 
 def test_an_unchanged_setup_gives_the_run_of_the_file(ground: Playground) -> None:
     """The initial setup keeps the file's environment, clients, protocol and faults."""
     setup = ground.start()["setup"]
 
-    assert ground.draw(setup)["digest"] == run(ground.path).digest
+    assert ground.draw(setup)["digest"] == run(loads(FILE)).digest
     assert [(each["moves"], each["who"]) for each in setup["faults"]] == [(True, ["leader"]), (False, None)]
 
 
@@ -76,20 +76,65 @@ def test_the_copied_file_has_the_digest_on_screen(ground: Playground, protocol: 
     assert run(loads(ground.copy(setup))).digest == ground.draw(setup)["digest"]
 
 
-def test_the_conditions_of_the_file_apply_only_to_its_own_setup(ground: Playground) -> None:
+def test_the_conditions_of_the_file_apply_only_to_its_own_setup(ground: Playground, tmp_path: Path) -> None:
     """The default example expects no leader change, which must not hide what a crash does."""
-    strict = Playground(ground.path, ("expect.leader_changes=0",))
+    strict = Playground.read(tmp_path / "short.yaml", ("expect.leader_changes=0",))
     setup = strict.start()["setup"] | {"seed": 2}
 
     assert "expectation-failed" in [each["code"] for each in strict.draw(setup)["outcome"]["findings"]]
     assert strict.draw(setup | {"faults": [NEW | {"kind": "crash"}]})["outcome"]["findings"] == []
 
 
+def test_a_verdict_lists_the_conditions_that_it_leaves_out(tmp_path: Path) -> None:
+    """The seed and the timeouts of another tab do not change the scenario."""
+    (tmp_path / "strict.yaml").write_text(f"{FILE}expect: {{leader_changes: 0}}\n")
+    strict = Playground.read(tmp_path / "strict.yaml")
+    setup = strict.start()["setup"] | {"seed": 2, "timeouts": {"lease": {"ttl": [8]}}}
+    own = strict.draw(setup)
+
+    assert (own["answer"]["status"], own["unchecked"]) == ("fail", [])
+    assert strict.draw(setup | {"protocol": "check-quorum"})["unchecked"] == ["expect"]
+
+
+def test_a_fault_of_the_file_is_not_rounded(tmp_path: Path) -> None:
+    (tmp_path / "exact.yaml").write_text(FILE.replace("1s..2s", "1000400us"))
+    ground = Playground.read(tmp_path / "exact.yaml")
+
+    assert ground.scenario(ground.start()["setup"]).faults[0].fixed_at == 1_000_400_000
+
+
+def test_the_first_valid_setup_is_chosen(ground: Playground) -> None:
+    """A second partition may begin only when the first one, from 3 s to 4 s, has ended."""
+    setups = [ground.start()["setup"] | {"faults": [NEW, NEW | {"at": at}]} for at in (3.5, 4.5, 1)]
+
+    assert ground.choose(setups) == 1
+    assert ground.choose(setups[:1]) is None
+
+
+def test_an_error_gives_no_advice_that_needs_a_file(ground: Playground) -> None:
+    setup = ground.start()["setup"] | {"timeouts": {"raft": {"heartbeat_interval": [0.5]}}}
+    with pytest.raises(UserError, match="heartbeat") as raised:
+        ground.draw(setup)
+
+    assert "unsafe" not in str(raised.value)
+
+
+def test_close_ups_do_not_repeat_the_run_on_screen(
+    ground: Playground, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    setup = ground.start()["setup"]
+    ground.draw(setup)
+    monkeypatch.delattr("leadersim._play.playground.run")
+
+    assert ground.look(setup, 3_000_000, 3_200_000)["messages"]
+    assert ground.watch(setup, 0)["messages"]
+
+
 def test_patroni_is_refused_in_one_line() -> None:
     with pytest.raises(UserError, match="too slow for play"):
-        example("#scenario=patroni-partition")
+        open_source("patroni-partition").start()
     with pytest.raises(UserError, match="too slow for play"):
-        Playground(find(["patroni-partition"])[0]).start()
+        Playground.read(find(["patroni-partition"])[0]).start()
 
 
 def test_a_timeout_changes_only_its_own_protocol(ground: Playground) -> None:
@@ -128,7 +173,7 @@ def test_a_magnified_election_has_its_timeout_and_its_terms(ground: Playground, 
 def test_a_clock_that_is_not_slow_can_be_played(tmp_path: Path, change: str) -> None:
     file = tmp_path / "clock.yaml"
     file.write_text(f"{FILE}  - {{at: 3s, clock: {{of: n1, {change}}}}}\n", "utf-8")
-    ground = Playground(file)
+    ground = Playground.read(file)
 
     assert ground.draw(ground.start()["setup"])["digest"] == run(file).digest
 
@@ -156,7 +201,7 @@ def test_the_page_keeps_the_words_of_the_file(tmp_path: Path) -> None:
     """A fault that the file has at a time of day is still written as one after it was moved."""
     words = "title: INC-1\nstart: 23:59:58\nnames: {r1: ledger}\nfaults:"
     (tmp_path / "told.yaml").write_text(FILE.replace("1s..2s", "23:59:59").replace("faults:", words), "utf-8")
-    ground = Playground(tmp_path / "told.yaml")
+    ground = Playground.read(tmp_path / "told.yaml")
     start = ground.start()
     setup = start["setup"] | {"faults": [start["setup"]["faults"][0] | {"at": 2.5}]}
 
@@ -221,7 +266,7 @@ def _written_at(record: Any) -> int:
 @pytest.fixture
 def server(ground: Playground) -> Iterator[PlayServer]:
     """Return a server that listens."""
-    with PlayServer(ground, "secret") as found:
+    with PlayServer(lambda: ground, "secret") as found:
         Thread(target=found.serve_forever, kwargs={"poll_interval": 0.01}, daemon=True).start()
         yield found
         found.shutdown()
@@ -314,9 +359,9 @@ def test_workers_that_died_are_replaced(server: PlayServer, ground: Playground) 
     assert server.answer("glance", "", setup) == before
 
 
-def test_a_page_can_open_examples_but_no_other_file(server: PlayServer, ground: Playground) -> None:
+def test_a_page_can_open_examples_but_no_other_file(server: PlayServer, tmp_path: Path) -> None:
     assert server.answer("start", "03-raft")["name"] == "03-raft"
-    for name in (str(ground.path), str(ground.path.with_suffix("")), "../course/03-raft"):
+    for name in (str(tmp_path / "short.yaml"), str(tmp_path / "short"), "../course/03-raft"):
         with pytest.raises(UserError, match="not a built-in example"):
             server.answer("start", name)
 
@@ -328,14 +373,14 @@ def test_a_mistake_of_the_page_is_told_in_a_sentence(server: PlayServer) -> None
         asked(server, "POST", "/draw", json.dumps(["short", setup]), **{"X-Token": "secret"})[1]
     )
 
-    assert told["error"].startswith("Found ")
+    assert told["error"].startswith("found ")
     assert "expected a time before 6s" in told["error"]
 
 
 @pytest.mark.slow
 def test_the_server_can_be_stopped_while_it_runs_seeds(ground: Playground) -> None:
     """Ctrl-C ends the workers. A page that still asks them is told so, without a traceback."""
-    server, setup = PlayServer(ground, "secret"), ground.start()["setup"]
+    server, setup = PlayServer(lambda: ground, "secret"), ground.start()["setup"]
     server.answer("glance", "", setup)
     with ThreadPoolExecutor(30) as asking:
         asked = [asking.submit(server.answer, "glance", "", {**setup, "seed": seed}) for seed in range(30)]
@@ -361,7 +406,7 @@ def test_no_page_needs_what_a_mapping_cannot_say() -> None:
 @pytest.mark.parametrize("line", ["expect: {leader_changes: 99}", "preconditions: [leader_changes >= 99]"])
 def test_a_glance_judges_the_conditions_of_the_file(tmp_path: Path, line: str) -> None:
     (tmp_path / "unmet.yaml").write_text(FILE + line)
-    ground = Playground(tmp_path / "unmet.yaml")
+    ground = Playground.read(tmp_path / "unmet.yaml")
     setup = ground.start()["setup"]
 
     assert ground.glance(setup) == ground.draw(setup)["outcome"]

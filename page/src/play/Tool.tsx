@@ -1,0 +1,60 @@
+// A button for a kind of fault. Drag it onto a lane, or click it to apply the fault to the leader.
+import { layout } from '../layout';
+import { isSame } from './address';
+import { type RunView, TOOLS } from './setup';
+import { act, add, addValid, deadline, editSelected, inTurn, leaderAt, newFault, now } from './state';
+
+/** The time in seconds that a new fault leaves to one beside it, and to the end of the scenario. */
+const GAP = 0.5;
+const usualLength = (kind: string, view: RunView) => Math.min(TOOLS[kind].length, deadline(view) / 3);
+
+/** Return a contender that no fault affects at a time in seconds, or else the first one. */
+function runningAt(view: RunView, at: number): string {
+  const part = view.parts.find(([lane, , condition, , from, to]) => lane < view.contenders && !condition && from <= at * 1e6 && at * 1e6 < to);
+  return view.nodes[part?.[0] ?? 0];
+}
+
+async function addToLeader(kind: string) {
+  const { start: { lesson }, setup, view } = now(), end = deadline(view), length = usualLength(kind, view);
+  if (lesson && isSame(setup, lesson.before) && lesson.after.faults[setup.faults.length]?.kind === kind) return act();
+  // A further fault begins halfway through the last one, because the interesting failures need two at once.
+  const last = setup.faults.at(-1), preferred = last?.at == null ? end / 6 : last.at + (last.for ?? length) / 2;
+  // If the two conflict, it follows another fault, or else comes before all.
+  const ends = setup.faults.flatMap((fault) => (fault.at === null || fault.for === null ? [] : [fault.at + fault.for + GAP]));
+  const times = [Math.max(0, Math.min(preferred, end - length - GAP)), ...ends.reverse(), GAP].filter((at) => at < end);
+  const lengths = [length, length / 3];
+  await addValid(lengths.flatMap((each) => times.map((at) => newFault(kind, at, Math.min(each, end - at), [leaderAt(view, at) < 0 ? runningAt(view, at) : 'leader']))));
+}
+
+export function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {
+  const { label, icon } = TOOLS[kind];
+  const click = () => inTurn('faults', () => addToLeader(kind));
+  const grab = (down: PointerEvent) => {
+    if (down.button) return;
+    const tool = down.currentTarget as HTMLElement;
+    let added = false, moved = false;
+    tool.setPointerCapture(down.pointerId);
+    const move = (e: PointerEvent) => {
+      moved ||= Math.hypot(e.clientX - down.clientX, e.clientY - down.clientY) > 6;
+      const { view } = now(), box = stage().getBoundingClientRect(), g = layout(view, box.width);
+      const lane = g.lane(e.clientY - box.top), length = usualLength(kind, view);
+      if (!moved || lane < 0) return;
+      const at = Math.min(deadline(view) - length, Math.max(0.3, g.at(e.clientX - box.left) / 1e6 - length / 4)), who = [view.nodes[lane]];
+      if (added) editSelected({ at, who });
+      else add(newFault(kind, at, length, who));
+      added = true;
+    };
+    tool.addEventListener('pointermove', move);
+    const up = (e: PointerEvent) => {
+      tool.removeEventListener('pointermove', move);
+      if (!moved && e.type === 'pointerup') click();
+    };
+    tool.addEventListener('pointerup', up, { once: true });
+    tool.addEventListener('pointercancel', up, { once: true });
+  };
+  return (
+    <button class="tool" onPointerDown={grab} onKeyDown={(e) => { if (e.key === 'Enter' || e.key === ' ') { e.preventDefault(); click(); } }}>
+      <svg width="16" height="16" aria-hidden="true"><path d={icon} /></svg>{label}
+    </button>
+  );
+}

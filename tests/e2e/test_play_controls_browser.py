@@ -1,0 +1,119 @@
+"""The controls of `leadersim play` make valid runs, and the page says what its results are about."""
+
+from __future__ import annotations
+
+from collections.abc import Iterator
+from typing import Any
+
+import pytest
+
+from leadersim._play.server import PlayServer
+from sim.scenario import find
+from tests.e2e.playing import Play, serving
+
+pytestmark = [pytest.mark.slow, pytest.mark.browser]
+PHONE = {"width": 390, "height": 700}
+
+
+@pytest.fixture(scope="module")
+def server() -> Iterator[PlayServer]:
+    """Return a server of a short run without faults, which expects its leader to stay."""
+    yield from serving(find("free-play")[0], "duration=12s")
+
+
+@pytest.fixture
+def opened(browser: Any, server: PlayServer) -> Iterator[Play]:
+    """Return the page on a phone."""
+    page = Play(browser, server, viewport=PHONE, reduced_motion="reduce")
+    yield page
+    assert page.complaints == []
+    page.context.close()
+
+
+def test_two_partitions_follow_each_other_and_undo_removes_one(opened: Play) -> None:
+    page, faults = opened.page, opened.page.locator(".stage").get_by_role("slider")
+    page.get_by_role("button", name="Partition", exact=True).dblclick()
+    opened.until(lambda: faults.count() == 2)
+    digest = opened.shown()
+    assert "“expect:”" in page.locator(".unchecked").inner_text()
+    page.get_by_role("button", name="Undo").click()
+    opened.shown(digest)
+
+    assert faults.count() == 1
+
+
+def test_an_invalid_timeout_is_explained_in_view_and_undone(opened: Play) -> None:
+    page, digest = opened.page, opened.shown()
+    minimum = page.get_by_label("election timeout minimum")
+    minimum.evaluate("input => input.scrollIntoView({block: 'end'})")
+    minimum.fill("1000")
+    minimum.press("Enter")
+    box = page.get_by_role("alert").bounding_box()
+    assert 0 <= box["y"] <= PHONE["height"] - box["height"]
+    assert "downtime" not in page.locator(".protocols :checked + span").inner_text()
+    assert page.locator(".figures").count() == 0
+    page.get_by_role("button", name="Undo").click()
+
+    assert opened.shown() == digest
+    assert minimum.input_value() == "150"
+
+
+def test_a_shorter_ttl_scales_the_other_timeouts_and_appears_on_its_tab(opened: Play) -> None:
+    page, digest = opened.page, opened.shown()
+    tab = page.locator(".protocols label", has_text="Lease").first
+    tab.click()
+    digest = opened.shown(digest)
+    renewal = float(page.get_by_label("renew interval").input_value())
+    page.get_by_label("ttl in s").fill("2")
+    page.get_by_label("ttl in s").press("Enter")
+    opened.shown(digest)
+
+    assert float(page.get_by_label("renew interval").input_value()) == pytest.approx(renewal / 5, rel=0.01)
+    assert page.locator(".protocols i").all_text_contents()[1:3] == [
+        "election timeout 150\u2013300\xa0ms",
+        "ttl 2\xa0s",
+    ]
+
+
+def test_a_crash_that_lasts_to_the_end_is_dragged_as_one_step(opened: Play) -> None:
+    page, digest = opened.page, opened.shown()
+    fault = page.locator(".stage").get_by_role("slider")
+    page.locator("[data-node=n1]").click()
+    page.get_by_role("menuitem", name="Crash").click()
+    opened.shown(digest)
+    start_s = float(fault.get_attribute("aria-valuenow"))
+    opened.drag(fault.locator(".frame"), 0.9, 0.2)
+    opened.until(lambda: float(fault.get_attribute("aria-valuenow")) > start_s + 2)
+    page.get_by_role("button", name="Undo").click()
+
+    opened.until(lambda: float(fault.get_attribute("aria-valuenow")) == start_s)
+
+
+def test_no_fault_is_offered_after_the_duration(browser: Any, server: PlayServer) -> None:
+    """The run goes on until the lease of the crashed leader has expired."""
+    opened = Play(browser, server, "protocol=lease&seed=1&crash=leader@11:1", reduced_motion="reduce")
+    page = opened.page
+    page.get_by_role("slider", name="Time").press("End")
+    page.get_by_role("slider", name="Time").press("ArrowLeft")
+    assert int(page.locator(".player").get_attribute("data-at")) > 12_000_000
+    page.locator("[data-node=s1]").click()
+
+    assert page.get_by_role("menuitem", name="Pause").count() == 0
+    opened.context.close()
+
+
+def test_a_lesson_stops_at_its_write_and_remembers_the_prediction(browser: Any, server: PlayServer) -> None:
+    opened = Play(browser, server, "scenario=09-pause")
+    page = opened.page
+    page.get_by_label("the store rejects it").check()
+    page.get_by_label("Speed").select_option("10")
+    page.get_by_label("Slow motion").uncheck()
+    page.get_by_role("button", name="Pause the leader").click()
+    page.locator(".notice").wait_for()
+    assert "accepts a stale write" in page.locator(".log").inner_text()
+    page.reload()
+
+    assert (
+        "You predicted: It sends the write, and the store rejects it" in page.locator(".answer").inner_text()
+    )
+    opened.context.close()
