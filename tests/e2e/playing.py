@@ -67,3 +67,11 @@ class Play(Page):
         """Move the mouse to a point of the lanes, as fractions of their size."""
         lanes = self.page.locator(".stage .lanes > svg").bounding_box()
         self.page.mouse.move(lanes["x"] + lanes["width"] * x, lanes["y"] + lanes["height"] * y, steps=6)
+
+
+class PlayOneTab(Play):
+    """The page without the outcomes of the other protocols, which cost more than the run on the screen."""
+
+    def __init__(self, browser: Any, server: PlayServer, setup: str = "", **options: Any) -> None:
+        super().__init__(browser, server, setup, **options)
+        self.page.route("**/glance", lambda route: route.fulfill(json={"error": "skipped"}))

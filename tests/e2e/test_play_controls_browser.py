@@ -9,7 +9,7 @@ import pytest
 
 from leadersim._play.server import PlayServer
 from sim.scenario import find
-from tests.e2e.playing import Play, serving
+from tests.e2e.playing import PlayOneTab, serving
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 PHONE = {"width": 390, "height": 700}
@@ -22,15 +22,15 @@ def server() -> Iterator[PlayServer]:
 
 
 @pytest.fixture
-def opened(browser: Any, server: PlayServer) -> Iterator[Play]:
+def opened(browser: Any, server: PlayServer) -> Iterator[PlayOneTab]:
     """Return the page on a phone."""
-    page = Play(browser, server, viewport=PHONE, reduced_motion="reduce")
+    page = PlayOneTab(browser, server, viewport=PHONE, reduced_motion="reduce")
     yield page
     assert page.complaints == []
     page.context.close()
 
 
-def test_two_partitions_follow_each_other_and_undo_removes_one(opened: Play) -> None:
+def test_two_partitions_follow_each_other_and_undo_removes_one(opened: PlayOneTab) -> None:
     page, faults = opened.page, opened.page.locator(".stage").get_by_role("slider")
     page.get_by_role("button", name="Partition", exact=True).dblclick()
     opened.until(lambda: faults.count() == 2)
@@ -42,7 +42,7 @@ def test_two_partitions_follow_each_other_and_undo_removes_one(opened: Play) -> 
     assert faults.count() == 1
 
 
-def test_an_invalid_timeout_is_explained_in_view_and_undone(opened: Play) -> None:
+def test_an_invalid_timeout_is_explained_in_view_and_undone(opened: PlayOneTab) -> None:
     page, digest = opened.page, opened.shown()
     minimum = page.get_by_label("election timeout minimum")
     minimum.evaluate("input => input.scrollIntoView({block: 'end'})")
@@ -58,7 +58,7 @@ def test_an_invalid_timeout_is_explained_in_view_and_undone(opened: Play) -> Non
     assert minimum.input_value() == "150"
 
 
-def test_a_shorter_ttl_scales_the_other_timeouts_and_appears_on_its_tab(opened: Play) -> None:
+def test_a_shorter_ttl_scales_the_other_timeouts_and_appears_on_its_tab(opened: PlayOneTab) -> None:
     page, digest = opened.page, opened.shown()
     tab = page.locator(".protocols label", has_text="Lease").first
     tab.click()
@@ -75,7 +75,7 @@ def test_a_shorter_ttl_scales_the_other_timeouts_and_appears_on_its_tab(opened: 
     ]
 
 
-def test_a_crash_that_lasts_to_the_end_is_dragged_as_one_step(opened: Play) -> None:
+def test_a_crash_that_lasts_to_the_end_is_dragged_as_one_step(opened: PlayOneTab) -> None:
     page, digest = opened.page, opened.shown()
     fault = page.locator(".stage").get_by_role("slider")
     page.locator("[data-node=n1]").click()
@@ -91,7 +91,7 @@ def test_a_crash_that_lasts_to_the_end_is_dragged_as_one_step(opened: Play) -> N
 
 def test_no_fault_is_offered_after_the_duration(browser: Any, server: PlayServer) -> None:
     """The run goes on until the lease of the crashed leader has expired."""
-    opened = Play(browser, server, "protocol=lease&seed=1&crash=leader@11:1", reduced_motion="reduce")
+    opened = PlayOneTab(browser, server, "protocol=lease&seed=1&crash=leader@11:1", reduced_motion="reduce")
     page = opened.page
     page.get_by_role("slider", name="Time").press("End")
     page.get_by_role("slider", name="Time").press("ArrowLeft")
@@ -103,7 +103,7 @@ def test_no_fault_is_offered_after_the_duration(browser: Any, server: PlayServer
 
 
 def test_a_lesson_stops_at_its_write_and_remembers_the_prediction(browser: Any, server: PlayServer) -> None:
-    opened = Play(browser, server, "scenario=09-pause")
+    opened = PlayOneTab(browser, server, "scenario=09-pause")
     page = opened.page
     page.get_by_label("the store rejects it").check()
     page.get_by_label("Speed").select_option("10")

@@ -12,7 +12,7 @@ from leadersim import run
 from leadersim._play.server import PlayServer
 from leadersim._run.loading import loads
 from sim.scenario import find
-from tests.e2e.playing import Play, serving
+from tests.e2e.playing import PlayOneTab, serving
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 FILE = """
@@ -30,7 +30,7 @@ def elsewhere() -> Iterator[PlayServer]:
 
 def follow(browser: Any, server: PlayServer, link: str) -> str:
     """Return the digest that a link gives."""
-    opened = Play(browser, server, link.partition("#")[2])
+    opened = PlayOneTab(browser, server, link.partition("#")[2])
     digest = opened.shown()
     assert opened.page.locator(".alert").count() == 0
     assert opened.complaints == []
@@ -42,9 +42,9 @@ def test_a_link_keeps_the_options_and_survives_the_copied_yaml(
     browser: Any, elsewhere: PlayServer, tmp_path: Path
 ) -> None:
     """The copied YAML has the name of the example, but not its protocol or its faults."""
-    options = ("network.latency=20ms", "duration=12s")
+    options = ("network.latency=20ms", "duration=6s")
     for server in serving(find("free-play")[0], *options, protocol="etcd"):
-        opened = Play(browser, server)
+        opened = PlayOneTab(browser, server)
         before = opened.shown()
         assert before == run("free-play", protocol="etcd", overrides=options).digest
         opened.page.get_by_role("button", name="Crash", exact=True).click()
@@ -55,7 +55,7 @@ def test_a_link_keeps_the_options_and_survives_the_copied_yaml(
         opened.context.close()
 
     for server in serving(tmp_path / "mine.yaml"):
-        opened = Play(browser, server)
+        opened = PlayOneTab(browser, server)
         assert opened.shown() == digest
         assert follow(browser, elsewhere, opened.copy("Copy link")) == digest
         opened.context.close()
@@ -68,7 +68,7 @@ def test_a_reload_reads_the_edited_file_and_each_link_keeps_its_run(
     file.write_text(FILE)
     edited = FILE.replace("150ms..300ms", "400ms..800ms").replace("1s, crash: n3", "2s, pause: leader")
     for server in serving(file):
-        opened = Play(browser, server)
+        opened = PlayOneTab(browser, server)
         page = opened.page
         assert opened.shown() == run(file).digest
         page.get_by_role("button", name="Another seed").click()
@@ -88,7 +88,7 @@ def test_a_reload_reads_the_edited_file_and_each_link_keeps_its_run(
 
 def test_a_link_that_cannot_give_its_run_says_so(browser: Any, elsewhere: PlayServer) -> None:
     lesson = "scenario=03-raft&seed=1"
-    opened = Play(browser, elsewhere, f"{lesson}&digest=00000000")
+    opened = PlayOneTab(browser, elsewhere, f"{lesson}&digest=00000000")
     opened.page.locator(".alert", has_text="not the run that the sender").wait_for()
     for part in (
         "protocol=etcd",

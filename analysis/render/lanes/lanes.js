@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 7e82a391c51620638999fb44533b28b8b0dced6aa567cfc2318993d09484ae81
+/* built by `make -C page bundles` from sources with a hash of 579c81aaced51384b6f2facaea05bf9f64d9c84818ab60d9f2153a9aa6c1efc1
   With Preact:
   The MIT License (MIT)
   

@@ -6,13 +6,17 @@ const ADVICE: Partial<Record<Place, string>> = { faults: 'Move or remove the fau
 
 /** The messages of one place. */
 export function Messages({ state: { error, place, notice, earlier }, at }: { state: State; at: Place }) {
+  // The page must not scroll under a fault that is being dragged, so that message sticks to the edge of the screen instead.
+  const shown = at === 'faults' ? { class: 'alert sticky' } : { class: 'alert', ref: reveal };
   return <>
     {error && place === at && (
-      <p class="alert" role="alert"><b class="anomaly">Error:</b> {error} {ADVICE[at]} {earlier.length > 0 && <button class="link" onClick={undo}>Take back the change</button>}</p>
+      <p {...shown} role="alert"><b class="anomaly">Error:</b> {error} {ADVICE[at]} {earlier.length > 0 && <button class="link" onClick={undo}>Take back the change</button>}</p>
     )}
-    {notice?.place === at && <p class="alert" role="status">{notice.text}</p>}
+    {notice?.place === at && <p {...shown} role="status">{notice.text}</p>}
   </>;
 }
+
+const reveal = (message: HTMLElement | null) => message?.scrollIntoView({ block: 'nearest' });
 
 /** An error that leaves nothing else to show. */
 export const Failure = ({ title, error, children }: { title: string; error: string; children?: ComponentChildren }) => (

@@ -311,9 +311,10 @@ for (const type of ['pointerdown', 'pointerup', 'pointercancel']) addEventListen
 /** Fetch the messages and timers of the run on screen, around a time in µs. */
 export async function loadAnimation(at: number): Promise<void> {
   const { start, view, of, setup } = state;
-  if (!setup || (of !== setup && !state.error)) return; // another run is about to replace it
+  if (!setup) return;
   // The engine answers one call at a time, and the lanes must follow a fault that is being dragged.
-  if (state.selected && isPressed) return void setTimeout(() => state.view === view && void loadAnimation(at), 100);
+  const mayBeReplaced = (of !== setup && !state.error) || (state.selected && isPressed);
+  if (mayBeReplaced) return void setTimeout(() => state.view === view && void loadAnimation(at), 100);
   try {
     const data = await ask('watch', start.source, of, Math.round(at));
     if (state.view === view) set({ animation: { of: view, data } });

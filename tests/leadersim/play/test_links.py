@@ -37,9 +37,9 @@ def test_a_link_gives_the_run_of_its_scenario() -> None:
 
 def test_a_link_includes_the_data_files_as_they_were_read(tmp_path: Path) -> None:
     file = tmp_path / "measured.yaml"
-    file.write_text(FILE + "network: {latency: {empirical: delays.txt}}\n")
+    file.write_text(FILE + "network: {latency: {empirical: {file: delays.txt, unit: ms}}}\n")
     digests = {}
-    for delays in ("1ms\n2ms\n7ms\n", "3ms\n4ms\n9ms\n"):
+    for delays in ("1\n2\n7\n", "3\n4\n9\n"):
         (tmp_path / "delays.txt").write_text(delays)
         digests[Playground.read(file).source] = run(file).digest
     (tmp_path / "delays.txt").unlink()
@@ -52,7 +52,7 @@ def test_a_link_includes_the_data_files_as_they_were_read(tmp_path: Path) -> Non
     ("source", "problem"),
     [
         (pack(OWN_CODE), "refers to Python code"),
-        (pack(FILE + "network: {latency: {empirical: delays.txt}}"), "only if you trust"),
+        (pack(FILE + "network: {latency: {empirical: {file: delays.txt, unit: ms}}}"), "only if you trust"),
         (pack(FILE + "#" * 2_000_000), "too large"),
         (pack(FILE)[:-6], "incomplete"),
         ("yaml.\xe9", "incomplete"),
@@ -63,7 +63,7 @@ def test_a_link_is_not_trusted_even_if_the_served_file_is(
     source: str, problem: str, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     monkeypatch.chdir(tmp_path)
-    Path("delays.txt").write_text("1ms\n")
+    Path("delays.txt").write_text("1\n")
     Path("mine.yaml").write_text(OWN_CODE.replace("2s", "3s"))
     with PlayServer(partial(Playground.read, Path("mine.yaml"), trusted=True), "") as server:
         served = server.answer("start", "")
