@@ -61,6 +61,8 @@ CALLS = ("start", "choose", "draw", "glance", "compare", "look", "watch", "copy"
 MAX_SEED = 2**53 - 1
 """JavaScript would round a larger number, and so ask for another run."""
 MAX_FAULTS = 50
+_NO_CONDITIONS: dict[str, Any] = {"expect": {}, "preconditions": []}
+"""The overrides that remove the conditions of a file, which are about its own protocol and faults."""
 COMPARED_SEEDS = 10
 _COMPARED = ("election_time", "split_brain_time", "split_brain_time.p50", "availability", "rejected_writes")
 """The columns of a comparison that a lesson shows. More would not fit on a phone."""
@@ -157,11 +159,11 @@ class Playground:
 
     def _topology(self, key: str) -> Topology:
         _, block = self.protocols[key]
-        return Topology(self._load({"protocol": block}) if block else self.own)
+        return Topology(self._load({"protocol": block, **_NO_CONDITIONS}) if block else self.own)
 
     def _can_run(self, protocol: dict[str, Any]) -> bool:
         try:
-            self._load({"protocol": protocol})
+            self._load({"protocol": protocol, **_NO_CONDITIONS})
         except UserError:
             return False
         return True
@@ -194,7 +196,7 @@ class Playground:
                 changes["workload.fenced"] = bool(setup["fenced"])
             # The file's conditions hold only for its own run. In a lesson, they would call harm "expected".
             if self.lesson or self._is_changed(setup):
-                changes |= {"preconditions": [], "expect": {}}
+                changes |= _NO_CONDITIONS
         except (KeyError, IndexError, TypeError, ValueError, AttributeError) as error:
             raise UserError(f"not a setup of this page: {error!r}") from None
         try:
@@ -207,12 +209,6 @@ class Playground:
         untouched = self._untouched()
         has_timeouts = bool(setup.get("timeouts", {}).get(setup["protocol"]))
         return has_timeouts or any(setup[key] != untouched[key] for key in ("protocol", "fenced", "faults"))
-
-    def _list_unchecked(self, setup: Setup) -> list[str]:
-        """Return the keys of the file's conditions that the verdict of a setup leaves out."""
-        if not self._is_changed(setup):
-            return []
-        return [key for key in ("expect", "preconditions") if getattr(self.own, key)]
 
     # The calls of the page ----------------------------------------------------------------------
 
@@ -238,6 +234,7 @@ class Playground:
             "title": self.own.title,
             "description": self.own.description,
             "remarks": self.remarks,
+            "conditions": [key for key in _NO_CONDITIONS if getattr(self.own, key)],
             "needs_trust": needs_trust(self.source),
             "protocols": titles,
             "timeouts": timeouts,
@@ -279,7 +276,7 @@ class Playground:
             "answer": _shown(result._summary),
             "outcome": _outcome(result._summary),
             "duration": result.scenario.duration_ns / 1e9,
-            "unchecked": self._list_unchecked(setup),
+            "is_changed": self._is_changed(setup),
         }
 
     def glance(self, setup: Setup) -> dict[str, Any]:
@@ -348,7 +345,7 @@ class Playground:
         for key, value in written.items():
             if key == "faults" and value:
                 lines += ["faults:", *(f"  - {_flow(fault)}" for fault in value)]
-            elif value or key not in ("preconditions", "expect"):
+            elif value or key not in _NO_CONDITIONS:
                 lines.append(f"{key}: {_flow(value)}")
         return "\n".join(lines) + "\n"
 

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 579c81aaced51384b6f2facaea05bf9f64d9c84818ab60d9f2153a9aa6c1efc1
+/* built by `make -C page bundles` from sources with a hash of eaed3e41abceba65c1e91fbe9cd23628115fb6f05994acba5144e8d3e85f7b77
   With Preact:
   The MIT License (MIT)
   

@@ -53,7 +53,7 @@ function Run({ state }: { state: State }) {
   return (
     <>
       {Object.keys(start.protocols).length > 1 && <Protocols state={state} />}
-      {lesson ? <Verdict state={state} /> : <Headline state={state} />}
+      {lesson ? <Verdict state={state} /> : <><Unchecked state={state} /><Headline state={state} /></>}
       <Messages state={state} at="top" />
       <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || (of !== setup && !state.error)} load={(at) => void loadAnimation(at)}
         cue={state.cue ?? opening} editor={editor} reveal={state.watching ? showAnswer : undefined}>
@@ -128,20 +128,25 @@ function OutcomeLabel({ of }: { of?: Outcome | string }) {
   </>;
 }
 
+/** Says when the file's conditions are not checked. The line always has its room, so that the lanes do not shift under a drag. */
+function Unchecked({ state: { start, view, error } }: { state: State }) {
+  // Free play is there to be changed, and its conditions only say that nothing happens otherwise.
+  if (!start.conditions.length || start.source === start.free_play) return null;
+  const keys = start.conditions.map((key) => `“${key}:”`).join(' and ');
+  return <p class={view.is_changed && !error ? 'unchecked' : 'unchecked hidden'}>You changed the scenario, so the verdict does not include its {keys}.</p>;
+}
+
 /** The conclusion of `leadersim run`, and a suggestion for what to try next. */
-function Headline({ state: { start, of, view, error } }: { state: State }) {
+function Headline({ state: { of, view, error } }: { state: State }) {
   const { answer, outcome } = view, canFence = of.fenced === false && outcome.findings.some(({ code }) => code === 'stale-write');
   if (error) return <CannotRun />;
   const isQuiet = !of.faults.length && !outcome.findings.length && !view.outages.length && view.leaderships.length > 0;
-  // Free play is there to be changed, and its conditions only say that nothing happens otherwise.
-  const unchecked = start.source === start.free_play ? '' : view.unchecked.map((key) => `“${key}:”`).join(' and ');
   return (
     <div class="headline" aria-live="polite" data-status={answer.status}>
       {isQuiet ? <NoFaults view={view} /> : <div class="conclusion">
         <h1><em class={tone(outcome.findings)}>{answer.label}</em> {answer.text}</h1>
         {canFence && <button class="link" onClick={() => change({ fenced: true })}>Reject stale writes with fencing tokens</button>}
       </div>}
-      {unchecked && <p class="unchecked">You changed the scenario, so this verdict does not include its {unchecked}.</p>}
     </div>
   );
 }

@@ -10,7 +10,7 @@ export interface Timeout { name: string; doc: string; seconds: boolean; values: 
 export interface Start {
   /** The scenario that the page starts from, as a link has it. With a setup, it decides everything that the page shows. */
   source: string;
-  name: string; title: string; description: string; remarks: string[]; needs_trust: boolean; setup: Setup;
+  name: string; title: string; description: string; remarks: string[]; conditions: string[]; needs_trust: boolean; setup: Setup;
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
   compared_seeds: number;
   /** The examples under which a lesson compares the protocols. */
@@ -30,8 +30,8 @@ export interface Answer {
   figures: [label: string, text: string][];
   findings: { code: string; severity: Severity; text: string }[];
 }
-/** A run may go on after its `duration` in seconds. `unchecked` has the keys of the file's conditions that its verdict leaves out. */
-export interface RunView extends Drawing { answer: Answer; outcome: Outcome; duration: number; unchecked: string[] }
+/** A run may go on after its `duration` in seconds. If the scenario `is_changed`, the verdict leaves out its `conditions`. */
+export interface RunView extends Drawing { answer: Answer; outcome: Outcome; duration: number; is_changed: boolean }
 /** The serious findings of a run, the most severe first, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
 export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[] }
 /** The table that compares protocols. Each row has a run to watch, whose `setup` names its example and its protocol. */

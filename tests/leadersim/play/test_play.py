@@ -85,15 +85,16 @@ def test_the_conditions_of_the_file_apply_only_to_its_own_setup(ground: Playgrou
     assert strict.draw(setup | {"faults": [NEW | {"kind": "crash"}]})["outcome"]["findings"] == []
 
 
-def test_a_verdict_lists_the_conditions_that_it_leaves_out(tmp_path: Path) -> None:
+def test_the_page_is_told_when_the_verdict_leaves_out_conditions(tmp_path: Path) -> None:
     """The seed and the timeouts of another tab do not change the scenario."""
     (tmp_path / "strict.yaml").write_text(f"{FILE}expect: {{leader_changes: 0}}\n")
     strict = Playground.read(tmp_path / "strict.yaml")
     setup = strict.start()["setup"] | {"seed": 2, "timeouts": {"lease": {"ttl": [8]}}}
     own = strict.draw(setup)
 
-    assert (own["answer"]["status"], own["unchecked"]) == ("fail", [])
-    assert strict.draw(setup | {"protocol": "check-quorum"})["unchecked"] == ["expect"]
+    assert (own["answer"]["status"], own["is_changed"]) == ("fail", False)
+    assert strict.draw(setup | {"protocol": "check-quorum"})["is_changed"]
+    assert strict.start()["conditions"] == ["expect"]
 
 
 def test_a_fault_of_the_file_is_not_rounded(tmp_path: Path) -> None:
