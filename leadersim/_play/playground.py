@@ -271,6 +271,7 @@ class Playground:
     def draw(self, setup: Setup) -> dict[str, Any]:
         """Run a setup, and return the data of the lanes and the answer that `leadersim run` gives."""
         result = self._run_on_screen(setup)
+        assert result.scenario is not None
         return {
             **build_drawing(result.metrics),
             "answer": _shown(result._summary),
