@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of eaed3e41abceba65c1e91fbe9cd23628115fb6f05994acba5144e8d3e85f7b77
+/* built by `make -C page bundles` from sources with a hash of 2af8a3de9c20861f7d30377db3c43dbd515ee5ff97eb122a18891aea835caf4d
   With Preact:
   The MIT License (MIT)
   

@@ -41,6 +41,7 @@ export function set(part: Partial<State>) {
 }
 
 export const notify = (place: Place, text: string) => set({ notice: { place, text } });
+const dismissNotice = () => set({ notice: null });
 
 // The address ---------------------------------------------------------------------------------------
 
@@ -147,8 +148,10 @@ function amend(part: Partial<Setup>) {
 
 function show(setup: Setup, place: Place) {
   generation++;
-  // During a drag, an error stays until a position can be run. Otherwise it would flicker.
-  set({ setup, place, error: isPressed ? state.error : '', notice: null, runs: null });
+  set({ setup, place, runs: null });
+  // During a drag, an error would flicker, and a notice that goes would shift the lanes under the pointer.
+  if (isPressed) addEventListener('pointerup', dismissNotice, { once: true });
+  else set({ error: '', notice: null });
   // Browsers limit how often the address may change.
   clearTimeout(addressTimer);
   addressTimer = window.setTimeout(writeAddress, 100);
