@@ -89,7 +89,7 @@ def report(source: Source, *, trusted: Trusted | None = None) -> str:
 
     The other runs, the metrics, the descriptions and the settings are in collapsed sections. Each timeline
     offers the messages of its elections and of the first stale write, up to about 2,000 messages in all. In a
-    run of more than 20,000 messages, it offers only the elections near the most notable one. Trace level
+    run of more than 500,000 messages, it offers only the elections near the most notable one. Trace level
     `full` lifts that second limit, and adds the messages before the first violation of each invariant.
 
     Args:

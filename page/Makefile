@@ -1,11 +1,18 @@
 # `make -C page` lists the targets.
 include ../tools/common.mk
 
-.PHONY: bundles browser site
+.PHONY: bundles types browser site
 
-bundles: ## build the pages of `leadersim play` and of reports from page/src; needs Node
-	@command -v npm >/dev/null || { echo "make -C page bundles needs Node 20 or newer: apt install nodejs npm" >&2; exit 1; }
-	npm ci --no-audit --no-fund && npm run build
+bundles: node_modules ## build the pages of `leadersim play` and of reports from page/src; needs Node
+	npm run build
+
+types: node_modules ## check the types of page/src; needs Node
+	npx tsc
+
+node_modules: package-lock.json
+	@command -v npm >/dev/null || { echo "The pages need Node 20 or newer: apt install nodejs npm" >&2; exit 1; }
+	npm ci --no-audit --no-fund
+	@touch $@
 
 browser: installed ## run the tests of pages; needs chromium, and installs playwright and JupyterLab
 	cd .. && $(PIP) --editable '.[browser,notebook]'

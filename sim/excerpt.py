@@ -1,7 +1,8 @@
-"""Repeats a run in order to show a part of it in full detail, with its messages and timers."""
+"""Repeats a run in order to show parts of it in full detail, with its messages and timers."""
 
 from __future__ import annotations
 
+from collections.abc import Iterable, Sequence
 from functools import partial
 from typing import TYPE_CHECKING
 
@@ -11,34 +12,52 @@ from sim.trace.node_names import NodeNames
 from sim.trace.records import Noted, Record, TimerFired, TimerSet, WriteReachedStore
 
 if TYPE_CHECKING:
+    from sim.cluster.cluster import Cluster
     from sim.scenario import Scenario
 
+_BATCH = 1000
+"""How many details from outside the periods may pile up in memory."""
 
-def excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Record]:
-    """Return the details of a full trace from `from_ns` to `to_ns`, or to the end of the run.
 
-    They follow the earlier details that still apply: the last of each timer, of each node's notes of one
-    kind, and of each store's writes. This replays exactly the run of `simulate`, because it adds no event to
-    the queue.
+def excerpt(scenario: Scenario, seed: int, *periods_ns: tuple[int, int]) -> list[Record]:
+    """Return the details of a full trace within some periods, each of which has a start and an end.
+
+    Those of each period follow the earlier details that still apply: the last of each timer, of each node's
+    notes of one kind, and of each store's writes. This replays exactly the run of `simulate`, because it adds
+    no event to the queue.
     """
-    return execute(partial(_excerpt, from_ns=from_ns, to_ns=to_ns), scenario, seed)
+    return execute(partial(_excerpt, periods_ns=sorted(periods_ns)), scenario, seed)
 
 
 @quiet_collector()
-def _excerpt(scenario: Scenario, seed: int, from_ns: int, to_ns: int) -> list[Record]:
-    cluster = build(topology_of(scenario), seed, "full")
-    kernel = cluster.kernel
+def _excerpt(scenario: Scenario, seed: int, periods_ns: Sequence[tuple[int, int]]) -> list[Record]:
+    cluster = build(topology_of(scenario), seed, "full", digest=False)
+    cluster.costs.weigh = False  # an excerpt does not show the sizes of messages
     details = cluster.trace.details
     assert details is not None
-    earlier: dict[tuple[str, ...], Record] = {}
+    kept: list[Record] = []
     cluster.begin()
-    while kernel.peek() <= to_ns and not cluster.ended:
-        if cluster.now < from_ns:
-            _keep_latest(details, earlier)
+    for from_ns, to_ns in periods_ns:
+        kept += _skip_to(from_ns, cluster, details)
+        while cluster.kernel.peek() <= to_ns and not cluster.ended:
+            cluster.kernel.step()
+        kept += details
+        details.clear()
+    return NodeNames(scenario.names).in_records(kept)
+
+
+def _skip_to(time_ns: int, cluster: Cluster, details: list[Record]) -> Iterable[Record]:
+    """Run until a time without recording messages, and return the details that still apply then."""
+    kernel = cluster.kernel
+    latest: dict[tuple[str, ...], Record] = {}
+    cluster.trace.records_messages = False
+    while kernel.peek() < time_ns and not cluster.ended:
         kernel.step()
-    if cluster.now < from_ns:
-        _keep_latest(details, earlier)
-    return NodeNames(scenario.names).in_records([*earlier.values(), *details])
+        if len(details) > _BATCH:
+            _keep_latest(details, latest)
+    _keep_latest(details, latest)
+    cluster.trace.records_messages = True
+    return latest.values()
 
 
 def _keep_latest(details: list[Record], latest: dict[tuple[str, ...], Record]) -> None:

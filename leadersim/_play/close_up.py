@@ -20,7 +20,7 @@ def close_up(result: Result, from_us: int, to_us: int) -> dict[str, Any]:
     start = get_start(result.records)
     width_us = to_us - from_us
     earliest_us = max(0, from_us - 2 * width_us)
-    details = result.excerpt(earliest_us * 1000, to_us * 1000)
+    details = result.excerpt((earliest_us * 1000, to_us * 1000))
     trace = merge_records(result.records, details, to_us)
     fired = [until for _, _, _, _, until, _, has_fired in countdowns(trace, earliest_us, to_us) if has_fired]
     if fired and max(fired) < from_us:

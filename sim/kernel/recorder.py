@@ -114,6 +114,7 @@ class Trace:
 
     __slots__ = (
         "_by_node", "details", "digest", "events", "kernel", "level", "listeners", "observer",
+        "records_messages",
     )  # fmt: skip
 
     def __init__(self, kernel: Kernel, level: Level, digest: bool = True) -> None:
@@ -124,6 +125,7 @@ class Trace:
             kernel.checks.append(self.digest.flush)
         self.events: list[Record] = []
         self.details: list[Record] | None = [] if level in ("summary", "full") else None
+        self.records_messages = level == "full"
         self.listeners = make_listeners()
         self.observer: Callable[[Record], None] | None = None  # called after each trace event
         self._by_node = LazyTable(self._make_node_listeners)

@@ -190,7 +190,7 @@ class Arrival:
     def _record(self, message: object, sent_ns: int, outcome: MessageOutcome) -> None:
         if self._counts_bytes:
             self._costs.bytes += size_of(message)
-        if self._trace.level == "full":
+        if self._trace.records_messages:
             shown = unwrap(message)
             record = Message(
                 self.kernel.now,

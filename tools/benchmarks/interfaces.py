@@ -36,8 +36,12 @@ result = leadersim.run("x.yaml")
 result.events, result.elections, result.plot(), result._repr_mimebundle_()
 """
 _PLAY = """
-from tools.benchmarks.interfaces import play
-play("x.yaml")
+import pathlib
+from leadersim._play.playground import Playground
+playground = Playground.read(pathlib.Path("x.yaml"))
+setup = playground.start()["setup"]
+_, _, from_us, to_us, *_ = playground.draw(setup)["excerpts"][-1]
+playground.look(setup, from_us, to_us)
 """
 
 

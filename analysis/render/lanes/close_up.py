@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
+from itertools import islice
 from operator import attrgetter
 from typing import Any
 
@@ -17,14 +18,16 @@ from analysis.render.lanes.messages import HIDDEN, messages
 from sim.trace.records import Message, Record, Violated, get_start
 from sim.trace.run_data import Run
 
-Excerpt = Callable[[int, int], Sequence[Record]]
+Excerpt = Callable[..., Sequence[Record]]
+"""Repeats a run, and returns its details within some periods. Each is a pair of times in nanoseconds."""
 
 ANIMATED_MESSAGES = 2000
 """About how many messages a page includes for the view of the cluster. They take about 150 kB."""
+ELECTIONS_MAX = 200
 ELECTION_MESSAGES = 2000
-"""Once a page has this many messages of elections, it includes no further election. They take 350 kB."""
-REPLAYED_MESSAGES = 20_000
-"""About how many messages are recorded, at most, when a run is repeated. That takes about a second."""
+"""A page includes no further election once it has this many, or this many of their messages (350 kB)."""
+REPLAYED_MESSAGES = 500_000
+"""A repeated run covers the elections within about this many messages, which take a few seconds."""
 MESSAGES_BEFORE_VIOLATION = 30
 
 _at_ns = attrgetter("at_ns")
@@ -34,7 +37,7 @@ def close_up_of(metrics: Metrics, excerpt: Excerpt | None) -> dict[str, Any]:
     """Return the `excerpts` of the elections, and the `animation` around the most notable event.
 
     `excerpts` is a list of `[index in the drawing, messages]`, which begins with the most notable. If the
-    trace has no messages, `excerpt` is called once to get all trace events between two times.
+    trace has no messages, `excerpt` is called once to get them.
     """
     data = build_drawing(metrics)
     run = metrics.facts.run
@@ -55,8 +58,10 @@ def close_up_of(metrics: Metrics, excerpt: Excerpt | None) -> dict[str, Any]:
         for index, (_, elected_us, *_) in enumerate(data["excerpts"]):
             if index != notable and not first_us <= elected_us <= last_us:
                 del periods[index]
-        starts_us, ends_us = zip(animated, *periods.values(), strict=True)
-        details = excerpt(min(starts_us) * 1000, max(ends_us) * 1000)
+        periods = dict(islice(periods.items(), ELECTIONS_MAX))
+        details = excerpt(
+            *((from_us * 1000, to_us * 1000) for from_us, to_us in (animated, *periods.values()))
+        )
     return {
         "excerpts": list(_list_messages(run, details, periods)),
         "animation": animation(run.records, details, *animated, 3 * ANIMATED_MESSAGES, at_us),

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of df4a6c8312100d21e767dd8a14e6f6871d558a269e4d0dcd5f80211bea37dfe6
+/* built by `make -C page bundles` from sources with a hash of 5c3174df95b64b90e333b24ac03d912eee05cf08c1f621446e0a7824e8c5190b
   With Preact:
   The MIT License (MIT)
   

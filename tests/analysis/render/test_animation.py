@@ -152,7 +152,9 @@ def test_another_node_times_the_dead_leader(protocol: dict[str, str], name: str,
     result = leadersim.run({**CRASH, "protocol": protocol})
     assert result.excerpt is not None
     leader = result.metrics.facts.leaderships[0].node
-    shown = animation(result.records, result.excerpt(20_400 * MS, 20_600 * MS), 20_400_000, 20_600_000, 1000)
+    shown = animation(
+        result.records, result.excerpt((20_400 * MS, 20_600 * MS)), 20_400_000, 20_600_000, 1000
+    )
     timed = {key: length for key, length in running(shown, 20_500_000).items() if key[1:] == (name, leader)}
 
     assert set(timed.values()) == {length_s * S}
@@ -184,7 +186,7 @@ def test_a_session_whose_id_is_a_list_can_expire() -> None:
     )
 
     assert whole(result)["countdowns"]
-    assert expiry in result.excerpt(49_000 * MS, 50_000 * MS)
+    assert expiry in result.excerpt((49_000 * MS, 50_000 * MS))
 
 
 def test_the_old_session_of_a_restarted_client_runs_out_beside_its_new_one() -> None:
@@ -201,7 +203,7 @@ def test_a_store_shows_its_last_write_before_the_window() -> None:
     assert result.excerpt is not None
     last = [write for write in whole(result)["writes"] if write[2] < 2 * S][-1]
 
-    for details in (result.details, result.excerpt(2000 * MS, 2000 * MS)):
+    for details in (result.details, result.excerpt((2000 * MS, 2000 * MS))):
         assert animation(result.records, details, 2 * S, 2 * S, 100)["writes"] == [last]
 
 

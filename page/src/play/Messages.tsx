@@ -1,0 +1,27 @@
+// Errors and notices. Each is shown beside the controls that caused it.
+import type { ComponentChildren } from 'preact';
+import { type Place, type State, undo } from './state';
+
+const ADVICE: Partial<Record<Place, string>> = { faults: 'Move or remove the fault.', timeouts: 'Enter another value.' };
+
+/** The messages of one place. */
+export function Messages({ state: { error, place, notice, earlier }, at }: { state: State; at: Place }) {
+  // The page must not scroll under a fault that is being dragged, so that message sticks to the edge of the screen instead.
+  const shown = at === 'faults' ? { class: 'alert sticky' } : { class: 'alert', ref: reveal };
+  return <>
+    {error && place === at && (
+      <p {...shown} role="alert"><b class="anomaly">Error:</b> {error} {ADVICE[at]} {earlier.length > 0 && <button class="link" onClick={undo}>Take back the change</button>}</p>
+    )}
+    {notice?.place === at && <p {...shown} role="status">{notice.text}</p>}
+  </>;
+}
+
+const reveal = (message: HTMLElement | null) => message?.scrollIntoView({ block: 'nearest' });
+
+/** An error that leaves nothing else to show. */
+export const Failure = ({ title, error, children }: { title: string; error: string; children?: ComponentChildren }) => (
+  <div class="headline" role="alert">
+    <h1>{title}</h1>
+    <p><b class="anomaly">Error:</b> {error} {children}</p>
+  </div>
+);
