@@ -54,8 +54,7 @@ def _edit_entry(
             raise ValueError(f"{kind} cannot be moved to other nodes")
         entry |= _targeting(kind, entry.get(kind), [str(name) for name in changes["who"]])
     if changes.get("for") is not None:
-        key = "restart_after" if "restart_after" in entry else "for"  # on a crash, the two are the same
-        entry[key] = write_duration(float(changes["for"]) * SECOND, "s", MS)
+        entry["for"] = write_duration(float(changes["for"]) * SECOND, "s", MS)
     return entry
 
 
