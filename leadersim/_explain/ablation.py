@@ -423,10 +423,13 @@ class _FaultSearch:
 
     def run(self, injected: Sequence[InjectedFault]) -> tuple[Ablation, ...]:
         """Return the ablations of each fault, of each necessary group, and of the other faults together."""
+        start_s = work_s()
         singles = []
         for index, fault in enumerate(injected):
             if not fault.is_heal and index not in self._reruns.cut.later:
                 singles.append(self._ablate({index}))
+        # Narrowing down a group takes as many runs again. Without them, harmless faults would be in it.
+        self._end_s = max(self._end_s, work_s() + 2 * (work_s() - start_s))
         rest = frozenset(single.faults[0] for single in singles if not single.necessary)
         groups: list[frozenset[int]] = []
         while rest:

@@ -148,3 +148,12 @@ def test_a_limit_that_only_a_whole_run_can_meet_does_not_count_against_a_setting
 
     assert explained.as_dict()["cut_at"] < 15
     assert explained.mitigations == ["protocol.nodes=5"]
+
+
+def test_a_spent_budget_leaves_no_harmless_fault_in_a_group():
+    """Either loss of the quorum breaks the limit. The pause of a follower between them does not."""
+    faults = [LOST_QUORUM, HICCUP | {"at": "3.5s"}, LOST_QUORUM | {"at": "4s"}]
+    case = RAFT | {"duration": "7s", "faults": faults, "expect": {"longest_outage": "< 1s"}}
+    diagnosis = ablation.diagnose(case, find_signature(case), budget_s=0.1)
+
+    assert [each.faults for each in diagnosis.ablations if each.necessary] == [(0, 2)]
