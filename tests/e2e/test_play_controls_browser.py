@@ -3,6 +3,7 @@
 from __future__ import annotations
 
 from collections.abc import Iterator
+from pathlib import Path
 from typing import Any
 
 import pytest
@@ -40,6 +41,18 @@ def test_two_partitions_follow_each_other_and_undo_removes_one(opened: PlayOneTa
     opened.shown(digest)
 
     assert faults.count() == 1
+
+
+def test_no_tab_is_marked_for_a_limit_that_the_others_are_spared(browser: Any, tmp_path: Path) -> None:
+    file = tmp_path / "strict.yaml"
+    file.write_text(
+        "{duration: 2s, protocol: raft, faults: [{at: 1s, crash: leader}], expect: {downtime: 0s}}"
+    )
+    for served in serving(file):
+        opened = PlayOneTab(browser, served)
+        opened.headline("FAILED")
+        assert "expectation" not in opened.page.locator(".protocols :checked + span").inner_text()
+        opened.context.close()
 
 
 def test_an_invalid_timeout_is_explained_in_view_and_undone(opened: PlayOneTab) -> None:

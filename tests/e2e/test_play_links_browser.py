@@ -86,6 +86,16 @@ def test_a_reload_reads_the_edited_file_and_each_link_keeps_its_run(
         opened.context.close()
 
 
+def test_a_link_that_has_lost_its_last_fault_says_so(browser: Any, elsewhere: PlayServer) -> None:
+    opened = PlayOneTab(browser, elsewhere, "scenario=03-raft&seed=1&crash=leader@2:3")
+    opened.shown()
+    address = opened.copy("Copy link").partition("#")[2]
+    cut_short = PlayOneTab(browser, elsewhere, address.partition("&crash")[0])
+
+    assert cut_short.shown() != opened.shown()
+    assert "not the run that the sender" in cut_short.page.locator(".alert").inner_text()
+
+
 def test_a_link_that_cannot_give_its_run_says_so(browser: Any, elsewhere: PlayServer) -> None:
     lesson = "scenario=03-raft&seed=1"
     opened = PlayOneTab(browser, elsewhere, f"{lesson}&digest=00000000")

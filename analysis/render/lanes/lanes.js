@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 5c3174df95b64b90e333b24ac03d912eee05cf08c1f621446e0a7824e8c5190b
+/* built by `make -C page bundles` from sources with a hash of b0237b61964ca043d4e2c138773afa9babe60d83966555b1c0fc70790e656972
   With Preact:
   The MIT License (MIT)
   

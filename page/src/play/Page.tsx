@@ -121,10 +121,11 @@ function Protocols({ state: { start, setup, view, of, error, outcomes } }: { sta
 /** The second line is there even if it is empty, so that the lanes do not shift when a finding appears. */
 function OutcomeLabel({ of }: { of?: Outcome | string }) {
   if (!of || typeof of === 'string') return <><small title={of}>{of ? 'cannot run this' : '…'}</small><small /></>;
-  const titles = of.findings.map(({ title }) => title);
+  // Only the file's own protocol is held to its conditions, and must not look worse than the others for that.
+  const findings = of.findings.filter(({ code }) => !/^(expectation|precondition)/.test(code)), titles = findings.map(({ title }) => title);
   return <>
     <small>downtime {of.texts[2]}</small>
-    <small class={tone(of.findings)} title={titles.join(', ')}>{titles[0]}{titles.length > 1 && ' …'}</small>
+    <small class={tone(findings)} title={titles.join(', ')}>{titles[0]}{titles.length > 1 && ' …'}</small>
   </>;
 }
 
@@ -199,7 +200,12 @@ const NoFaults = ({ view }: { view: RunView }) => (
 
 function Copy({ name, text }: { name: string; text: () => Promise<string> }) {
   const copy = (button: HTMLElement) => inTurn('footer', async () => {
-    await navigator.clipboard.writeText(await text());
+    button.textContent = 'Copying…';
+    try {
+      await navigator.clipboard.writeText(await text());
+    } finally {
+      button.textContent = name;
+    }
     button.textContent = 'Copied';
     setTimeout(() => (button.textContent = name), 1200);
   });

@@ -68,10 +68,11 @@ function writeAddress() {
   if (state.setup && !state.leaving) history.replaceState({ isServed }, '', '#' + toAddress(state.start.source, state.setup));
 }
 
-/** Return a link to the scenario on the screen. With the digest of its run, the page that opens it can tell if it gets another. */
+/** Return a link to the scenario on the screen. With the digest of its run, the page that opens it can tell if it gets another.
+ * The digest comes first, so that a link which has lost its end still has it. */
 export function link(): string {
-  const { start, setup, view, of } = state, digest = of === setup ? `&digest=${view.digest.slice(0, 8)}` : '';
-  return `${location.origin}${location.pathname}#${toAddress(start.source, setup)}${digest}`;
+  const { start, setup, view, of } = state, digest = of === setup ? `digest=${view.digest.slice(0, 8)}&` : '';
+  return `${location.origin}${location.pathname}#${digest}${toAddress(start.source, setup)}`;
 }
 
 /** Show the scenario and the setup that the address names. If the page `rereads` the user's file and that has changed, show the file instead. */
@@ -234,7 +235,7 @@ export function remove(old: FaultSetup) {
 
 // Rerunning ----------------------------------------------------------------------------------------
 
-const OTHER_RUN = 'This is not the run that the sender of the link saw. The link was edited, or was made with another version of leadersim or of the protocol.';
+const OTHER_RUN = 'This is not the run that the sender of the link saw. The link was cut short or edited, or was made with another version of leadersim or of the protocol.';
 let busy = false, waiting = false, settleTimer = 0;
 
 async function rerun() {
