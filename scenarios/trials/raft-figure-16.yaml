@@ -21,7 +21,8 @@ faults:
   # The crash time is uniform within the first heartbeat interval.
   - {when: {event: leader_elected}, delay: 0ms, jitter: 75ms, power_off: leader}
 # 5 ms is enough for the slowest message to reach every server.
-stop_when: {event: leader_elected, nth: 2, lasting: 5ms}
+# n1 leads in term 2.
+stop_when: {event: leader_elected, term: "> 2", lasting: 5ms}
 preconditions: [leader_changes >= 1]
 expect:
   # With the narrowest ranges of timeouts, split votes go on for seconds. The experiment is meant to show that.
