@@ -408,7 +408,7 @@ def _describe_stopgaps(diagnosis: Diagnosis) -> Iterator[Paragraph]:
     for stopgap, factor in diagnosis.stopgaps.items():
         yield Paragraph(
             f"Setting {_short(stopgap)} helps only against faults of this size. The problem returned when "
-            f"they were {factor} times as long or as large, and a smaller increase may be enough. Cost: "
+            f"they were {factor} times as long or as large, and may return well before that. Cost: "
             f"{stopgap.cost}."
         )
 

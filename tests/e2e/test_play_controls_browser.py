@@ -2,12 +2,15 @@
 
 from __future__ import annotations
 
+import json
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any
 
 import pytest
+import yaml
 
+import leadersim
 from leadersim._play.server import PlayServer
 from sim.scenario import find
 from tests.e2e.playing import PlayOneTab, serving
@@ -52,6 +55,31 @@ def test_no_tab_is_marked_for_a_limit_that_the_others_are_spared(browser: Any, t
         opened = PlayOneTab(browser, served)
         opened.headline("FAILED")
         assert "expectation" not in opened.page.locator(".protocols :checked + span").inner_text()
+        opened.context.close()
+
+
+def test_a_fault_that_is_moved_in_time_keeps_its_target(browser: Any, tmp_path: Path) -> None:
+    """The file names the node that happens to lead. Under another protocol, `leader` would be another one."""
+    file = tmp_path / "named.yaml"
+    scenario = {"duration": "8s", "warm_up": "2s", "protocol": "raft"}
+    leader = leadersim.run(scenario).leaderships.node[0]
+    faults = [{"at": "1s", "crash": leader, "for": "1s"}, {"at": "5s", "pause": "a follower", "for": "1s"}]
+    file.write_text(json.dumps(scenario | {"faults": faults}))
+    for served in serving(file):
+        opened = PlayOneTab(browser, served)
+        digest = opened.shown()
+        opened.page.locator(".stage").get_by_role("slider").first.press("ArrowRight")
+        digest = opened.shown(digest)
+        box = opened.page.locator(".stage .frame").last.bounding_box()
+        opened.take(opened.page.locator(".stage .frame").last)
+        opened.page.mouse.move(box["x"] + box["width"], box["y"] + box["height"] / 2)
+        opened.page.mouse.up()
+        opened.shown(digest)
+        opened.page.wait_for_timeout(400)  # the page generalises targets once editing has paused
+        crash, pause = yaml.safe_load(opened.copy("Copy YAML"))["faults"]
+
+        assert (crash["at"], crash["crash"], pause["pause"]) == ("2s", leader, "a follower")
+        assert pause["at"] != "5s"
         opened.context.close()
 
 

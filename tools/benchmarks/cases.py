@@ -113,10 +113,10 @@ def calls(rounds: int) -> Iterator[Measurement]:
         faults=[{"at": "60s", "crash": "leader"}],
     )
     simulation, verdict = _count_calls(crash_trial())
-    yield count("calls to simulate a crash trial of Raft", simulation, baseline=18_155)
+    yield count("calls to simulate a crash trial of Raft", simulation, baseline=13_190)
     yield count("calls for its verdict (Raft)", verdict, baseline=3_889)
     simulation, verdict = _count_calls(kubernetes)
-    yield count("calls to simulate two minutes of Kubernetes", simulation, baseline=83_757)
+    yield count("calls to simulate two minutes of Kubernetes", simulation, baseline=60_870)
     yield count("calls for its verdict (Kubernetes)", verdict, baseline=3_829)
 
 

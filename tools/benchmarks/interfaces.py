@@ -31,9 +31,9 @@ def test_failover(simulate):
     simulate("x.yaml")
 """
 _PYTHON = """
-import leadersim
+import leadersim, leadersim.plots
 result = leadersim.run("x.yaml")
-result.events, result.elections, result.plot(), result._repr_mimebundle_()
+result.events, result.leader_changes, leadersim.plots.lanes(result), result._repr_html_()
 """
 _PLAY = """
 import pathlib
@@ -64,15 +64,15 @@ _ONE_RUN = _command("run x.yaml", (1, 1))
 INTERFACES = (
     _ONE_RUN,
     _command("run x.yaml -o x.md", (1, 1)),
-    _command("run x.yaml -o x.html", (1, 1)),
+    _command("run x.yaml -o x.html", (1.65, 1.96)),
     _command("run x.yaml --seeds 5 -o saved --jobs 1", (5, 5)),
-    _command("report saved -o x.html", (1, 1)),
-    _command("compare x.yaml --protocol raft,lease --seeds 5 --jobs 1", (1, 1)),
-    _command("explain x.yaml --jobs 1", (1, 1)),
-    _command("fuzz raft x.yaml --cases 100 --jobs 1", (1, 1)),
-    Interface("Python: tables, plot and card", _PYTHON, (1, 1)),
+    _command("report saved -o x.html", (1.65, 1.96)),
+    _command("compare x.yaml --protocol raft,lease --seeds 5 --jobs 1", (12.5, 8.4)),
+    _command("explain x.yaml --jobs 1", (85, 12.3)),
+    _command("fuzz raft x.yaml --cases 100 --jobs 1", (30, 4.7)),
+    Interface("Python: tables, plot and card", _PYTHON, (1.65, 1.96)),
     Interface("pytest, 5 seeds", "import pytest; exit(pytest.main(['-q', 'test_x.py']))", (5, 5)),
-    Interface("play: a run and a close-up", _PLAY, (2, 2)),
+    Interface("play: a run and a close-up", _PLAY, (1.65, 1.96)),
 )
 
 

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of b0237b61964ca043d4e2c138773afa9babe60d83966555b1c0fc70790e656972
+/* built by `make -C page bundles` from sources with a hash of 3d3c084e992d63211cff29192dda6f07813b39f8cb03a2ae3ed77646cfb8d0d0
   With Preact:
   The MIT License (MIT)
   

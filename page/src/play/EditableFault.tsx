@@ -5,7 +5,7 @@ import { type Layout, textWidth } from '../layout';
 import { FixedFault, type FaultSpan, frames, overlaps } from '../Faults';
 import { onActivate } from '../Lanes';
 import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
-import { beginStep, deadline, leaderAt, now, editFault as change, editSelected, remove, set } from './state';
+import { beginStep, deadline, leaderAt, now, editFault as change, editSelected, pick, remove, set } from './state';
 
 const SHORTEST = 0.5, FIRST = 0.3;
 const isClient = (name: string) => [...now().view.clients, ...now().view.resources].includes(name);
@@ -52,7 +52,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
     down.preventDefault();
     down.stopPropagation();
     const svg = (down.currentTarget as SVGElement).ownerSVGElement!, box = svg.getBoundingClientRect();
-    const grabbed = g.at(down.clientX - box.left) / 1e6;
+    const grabbed = g.at(down.clientX - box.left) / 1e6, grabbedLane = g.lane(down.clientY - box.top);
     set({ selected: fault });
     svg.setPointerCapture(down.pointerId);
     let hasMoved = false;
@@ -62,11 +62,13 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
       if (!hasMoved) beginStep();
       hasMoved = true;
       const by = g.at(e.clientX - box.left) / 1e6 - grabbed;
-      // During a drag the targets are node names. `settle` in state.ts later replaces the leader's name with "leader".
-      const who = hasTargets ? { who: names } : {};
-      if (part === 'end') editSelected({ ...who, ...ended(length + by) });
-      else if (part === 'start') { const at = clamp(start + by, FIRST, Math.min(last, start + length) - SHORTEST); editSelected({ ...who, at, for: start + length - at }); }
-      else { const lane = g.lane(e.clientY - box.top); editSelected({ ...moved(start + by), ...(hasTargets && alone && lane >= 0 ? { who: [view.nodes[lane], ...clients] } : who) }); }
+      if (part === 'end') editSelected(ended(length + by));
+      else if (part === 'start') { const at = clamp(start + by, FIRST, Math.min(last, start + length) - SHORTEST); editSelected({ at, for: start + length - at }); }
+      else {
+        // Only a drag to another lane changes the target. `settle` in state.ts later replaces the leader's name with "leader".
+        const lane = g.lane(e.clientY - box.top), isRetargeted = hasTargets && alone && lane >= 0 && lane !== grabbedLane;
+        editSelected({ ...moved(start + by), who: isRetargeted ? pick([view.nodes[lane], ...clients]) : fault.who });
+      }
     };
     const up = () => ['pointermove', 'pointerup', 'pointercancel'].forEach((name, i) => svg.removeEventListener(name, (i ? up : move) as EventListener));
     ['pointermove', 'pointerup', 'pointercancel'].forEach((name, i) => svg.addEventListener(name, (i ? up : move) as EventListener));
@@ -76,12 +78,12 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
     const by = ({ ArrowLeft: -1, ArrowRight: 1 }[e.key] ?? 0) * (e.ctrlKey ? 0.1 : 1);
     const lane = span.lanes[0] + ({ ArrowUp: -1, ArrowDown: 1 }[e.key] ?? NaN);
     if (by) change(fault, e.shiftKey && fault.for !== null ? ended(length + by) : moved(start + by));
-    else if (lane >= 0 && lane < view.contenders && alone && hasTargets) change(fault, { at: start, who: [view.nodes[lane], ...clients] });
+    else if (lane >= 0 && lane < view.contenders && alone && hasTargets) change(fault, { at: start, who: pick([view.nodes[lane], ...clients]) });
     else if (e.key === 'Delete' || e.key === 'Backspace') remove(fault);
     else return;
     e.preventDefault();
   };
-  const without = (lane: number) => fault.kind === 'cut' ? remove(fault) : change(fault, { who: names.filter((name) => name !== view.nodes[lane]) });
+  const without = (lane: number) => fault.kind === 'cut' ? remove(fault) : change(fault, { who: pick(names.filter((name) => name !== view.nodes[lane])) });
 
   return (
     <g class={`fault ${selected ? 'selected' : ''} ${span.missed ? 'missed' : ''}`}>
@@ -100,7 +102,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
         ))}
       </g>
       {selected && fault.kind === 'partition' && hasTargets && g.rows.map((row, lane) => row.kind === 'node' && !span.lanes.includes(lane) && (
-        <AddToPartition key={row.name} g={g} all={all} span={span} lane={lane} activate={() => change(fault, { at: start, who: [...names, row.name] })} />
+        <AddToPartition key={row.name} g={g} all={all} span={span} lane={lane} activate={() => change(fault, { at: start, who: pick([...names, row.name]) })} />
       ))}
       {selected && span.lanes.map((lane) => {
         const cx = g.x(span.to) - 12, cy = g.rows[lane].y + 11;

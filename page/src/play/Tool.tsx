@@ -2,7 +2,7 @@
 import { layout } from '../layout';
 import { isSame } from './address';
 import { type RunView, TOOLS } from './setup';
-import { act, add, addValid, deadline, editSelected, inTurn, leaderAt, newFault, now } from './state';
+import { act, add, addValid, deadline, editSelected, inTurn, leaderAt, newFault, now, pick } from './state';
 
 /** The time in seconds that a new fault leaves to one beside it, and to the end of the scenario. */
 const GAP = 0.5;
@@ -40,7 +40,7 @@ export function Tool({ kind, stage }: { kind: string; stage: () => SVGElement })
       const lane = g.lane(e.clientY - box.top), length = usualLength(kind, view);
       if (!moved || lane < 0) return;
       const at = Math.min(deadline(view) - length, Math.max(0.3, g.at(e.clientX - box.left) / 1e6 - length / 4)), who = [view.nodes[lane]];
-      if (added) editSelected({ at, who });
+      if (added) editSelected({ at, who: pick(who) });
       else add(newFault(kind, at, length, who));
       added = true;
     };

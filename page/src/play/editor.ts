@@ -2,7 +2,7 @@
 import type { Action, Editor } from '../cluster/Cluster';
 import { spansOf } from './EditableFault';
 import { type FaultSetup, TOOLS } from './setup';
-import { addValid, change, deadline, editFault, inTurn, newFault, now, place, remove } from './state';
+import { addValid, change, deadline, editFault, inTurn, newFault, now, pick, place, remove } from './state';
 
 const ENDINGS: Record<string, string> = { crash: 'Restart', pause: 'Resume', partition: 'Heal the partition', drift: 'Correct the clock' };
 
@@ -33,7 +33,7 @@ function partition(node: string, at: number): Action[] {
   const who = [...side, node, ...old.who!.filter((name) => view.clients.includes(name))];
   const faults = setup.faults.flatMap((fault) => {
     if (fault !== old) return [fault];
-    const joined = place({ ...old, at: from, for: old.for! - lasted, who });
+    const joined = place({ ...old, at: from, for: old.for! - lasted, who: pick(who) });
     return lasted < 0.001 ? [joined] : [place({ ...old, for: lasted }), joined];
   });
   return [{ label: `Join the side of ${side.join(', ')}`, apply: () => change({ faults }) }];

@@ -187,15 +187,18 @@ export async function findValid<Part extends Partial<Setup>>(parts: Part[]): Pro
   return index === null ? undefined : parts[index];
 }
 
-/** The faults that the user has placed. Those of a file or a link keep their targets as they are written. */
-const placed = new WeakSet<FaultSetup>();
+/** The targets that the user has picked on the page. Those of a file or a link stay as they are written, also if their fault is moved. */
+const picked = new WeakSet<string[]>();
+
+export function pick(who: string[]): string[] {
+  picked.add(who);
+  return who;
+}
 
 /** Return a fault as the user has placed it, at whole milliseconds like the faults of a scenario. */
 export function place(fault: FaultSetup): FaultSetup {
   const round = (seconds: number | null) => (seconds === null ? null : +seconds.toFixed(3));
-  const rounded = { ...fault, at: round(fault.at), for: round(fault.for) };
-  placed.add(rounded);
-  return rounded;
+  return { ...fault, at: round(fault.at), for: round(fault.for) };
 }
 
 export function editFault(old: FaultSetup, part: Partial<FaultSetup>) {
@@ -213,7 +216,7 @@ export function editSelected(part: Partial<FaultSetup>) {
   set({ selected: changed });
 }
 
-export const newFault = (kind: string, at: number, length: number, who: string[]) => place({ of: null, kind, moves: true, at, for: length, who });
+export const newFault = (kind: string, at: number, length: number, who: string[]) => place({ of: null, kind, moves: true, at, for: length, who: pick(who) });
 
 export function add(fault: FaultSetup) {
   change({ faults: [...state.setup.faults, fault] });
@@ -275,7 +278,7 @@ export function leaderAt(view: RunView, at: number): number {
 
 /** A fault that is placed on the node that leads at its start targets "leader", so that it means the same under other seeds and protocols. */
 function generalise(fault: FaultSetup, view: RunView): FaultSetup {
-  if (!placed.has(fault) || !fault.who || fault.at === null) return fault;
+  if (!fault.who || !picked.has(fault.who) || fault.at === null) return fault;
   const leader = view.nodes[leaderAt(view, fault.at)], who = [...new Set(fault.who.map((name) => (name === leader ? 'leader' : name)))];
   return who.join() === fault.who.join() ? fault : place({ ...fault, who });
 }

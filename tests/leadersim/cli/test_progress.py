@@ -23,6 +23,7 @@ from sim.kernel.kernel import Kernel
         ((0, 1, 0, 5.4), "running, 5s"),
         ((0, 1, 0, 2.0, 0.25), "[######------------------] 25%  2s, 6s left"),
         ((1, 2, 0, 3.0, 0.5), "[##################------] 1/2 runs  3s, 1s left"),
+        ((1, 2, 0, 3.0, 0.5, False), "[##################------] 1/2 runs  3s, this run 50%"),
     ],
 )
 def test_line_says_how_far_it_is(arguments, expected):
