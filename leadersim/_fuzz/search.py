@@ -106,9 +106,6 @@ class FuzzStats:
         return f"{format_count(self.cases, 'test case')} with {format_count(self.elections, 'election')}"
 
 
-# Planning -------------------------------------------------------------------------------------------
-
-
 class FuzzSearch:
     """One search. Its `stats` are valid at all times, and so also after an interruption."""
 

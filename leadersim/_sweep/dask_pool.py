@@ -28,8 +28,6 @@ FIRST_WORKER_S = 60
 """How long a cluster without workers may take to start one."""
 _MOVE_IT = "your own code; define it at the top level of a module of its own, and name it as module:NAME"
 
-# Many machines --------------------------------------------------------------------------------------
-
 
 class DaskPool(WorkerPool):
     """The workers of a Dask scheduler, given by its address (`tcp://host:8786`) or its scheduler file.

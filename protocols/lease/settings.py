@@ -24,7 +24,7 @@ NEVER = 1 << 63
 CLOCKS = ("monotonic", "wall")
 VALIDITY = ("send", "reply")
 
-# Settings -----------------------------------------------------------------------------------------
+# Checks -------------------------------------------------------------------------------------------
 
 
 def shorten_for_drift(length_ns: int, rate_bound: float) -> int:
