@@ -33,7 +33,7 @@ from leadersim._run.loading import from_dict, load
 from leadersim._run.replay_command import find_command
 from leadersim._run.single import rerun
 from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
-from leadersim._sweep.pools import pool_for
+from leadersim._sweep.pool_choice import pool_for
 from leadersim._sweep.user_code import UserCode
 from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, attempt_twice, not_deterministic

@@ -15,8 +15,7 @@ from protocols import api
 from protocols.common.callbacks import check_result
 from protocols.registry import BUILT_IN
 from sim.errors import UserError
-from sim.faults.active_fault import ActiveFault
-from sim.faults.base import Fault
+from sim.faults.base import ActiveFault, Fault
 from sim.faults.wording import describe_selector
 from sim.syntax.base import Context, Model
 from sim.syntax.mistakes import Mistake

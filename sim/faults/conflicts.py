@@ -12,8 +12,7 @@ from collections.abc import Iterator
 from dataclasses import dataclass
 from itertools import chain, islice
 
-from sim.faults.active_fault import AffectedPart
-from sim.faults.base import NETWORK, Fault
+from sim.faults.base import NETWORK, AffectedPart, Fault
 from sim.faults.disk_and_clock import DiskFault
 from sim.faults.network import Partition
 from sim.faults.process import Crash, PowerOff, Restart, Wipe

@@ -11,8 +11,7 @@ from pydantic import Field
 
 from protocols import api
 from sim.errors import UserError
-from sim.faults.active_fault import ActiveFault, AffectedPart, Held
-from sim.faults.base import Fault
+from sim.faults.base import ActiveFault, AffectedPart, Fault, Held
 from sim.faults.wording import describe_selector
 from sim.syntax.base import Context
 from sim.syntax.mistakes import Mistake

@@ -9,8 +9,7 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.active_fault import ActiveFault, AffectedPart
-from sim.faults.base import Fault
+from sim.faults.base import ActiveFault, AffectedPart, Fault
 from sim.faults.wording import describe_selector, with_duration
 from sim.rng.distributions import Constant, Distribution, get_for_node
 from sim.syntax.base import Model, RateError, SignedDuration

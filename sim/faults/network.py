@@ -10,8 +10,15 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NamedTuple,
 
 from pydantic import Field, model_validator
 
-from sim.faults.active_fault import ActiveFault, AffectedPart
-from sim.faults.base import NETWORK, Fault, Mode, RequiredDuration, has_timing_jitter
+from sim.faults.base import (
+    NETWORK,
+    ActiveFault,
+    AffectedPart,
+    Fault,
+    Mode,
+    RequiredDuration,
+    has_timing_jitter,
+)
 from sim.faults.class_names import ClassName, find_unknown_class
 from sim.faults.wording import describe_selector, in_words
 from sim.syntax.base import Context, Model, PositiveDuration, keys_of

@@ -8,7 +8,7 @@ from typing import Any
 
 import pytest
 
-from leadersim._sweep import pools
+from leadersim._sweep import pool_choice, pools
 from leadersim.errors import SweepLost
 
 pytestmark = pytest.mark.slow
@@ -26,7 +26,7 @@ def start_cluster(workers: int) -> Any:
 def test_an_adaptive_cluster_may_start_without_workers() -> None:
     with start_cluster(0) as cluster:
         cluster.adapt(minimum=0, maximum=1, interval="100ms")
-        with pools.pool_for(cluster.scheduler_address, None) as pool:
+        with pool_choice.pool_for(cluster.scheduler_address, None) as pool:
             assert list(pool.map(abs, [-1])) == [1]
 
 
@@ -45,7 +45,7 @@ def test_a_call_that_dask_gives_up_is_tried_again(monkeypatch: pytest.MonkeyPatc
             future.set_result(function(argument))
         return future
 
-    with start_cluster(1) as cluster, pools.pool_for(cluster.scheduler_address, None) as pool:
+    with start_cluster(1) as cluster, pool_choice.pool_for(cluster.scheduler_address, None) as pool:
         (worker,) = cluster.scheduler.workers.values()
         monkeypatch.setattr(pool, "call", call)
         losses = pools.RETRIES

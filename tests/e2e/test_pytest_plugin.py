@@ -23,6 +23,7 @@ from tests.support.paths import ROOT
 pytestmark = pytest.mark.slow
 
 GOOD = """\
+schema: 3
 warm_up: 0s
 name: toy
 description: The leader is killed.
@@ -195,7 +196,7 @@ FOREIGN = (
     "protocol: raft\nduration: 30s\nfaults:\n  kill: true\n",
     "schema: public\nprotocol: etcd\nduration: 30s\n",
     "schema: 1\nname: probe\nprotocol: ping\nduration: 30s\n",
-    "warm_up: 0s\nprotocol: tcp://localhost:80\nduration: 30s\n",
+    "schema: 3\nprotocol: tcp://localhost:80\nduration: 30s\n",
     "schema: 1\nprotocol:\n  name: grpc\nduration: 30s\nserver:\n  name: raft\n",
 )
 

@@ -51,7 +51,7 @@ def test_the_demo_fits_80_columns_and_its_page_has_a_run_of_each_cell(
     assert status([*read_recipe("Makefile"), "--jobs", "1"]) == 0
     lines = capsys.readouterr().out.splitlines()
     page = html.unescape(Path("comparison.html").read_text("utf-8"))
-    replays = re.findall(r"<pre>leadersim (run .*)</pre>", page)
+    replays = re.findall(r"<pre>leadersim (run .*)</pre>", re.sub("</?span[^>]*>", "", page))
 
     assert (
         sum(line.startswith("  raft ") for line in lines) == 1 + 6

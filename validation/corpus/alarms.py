@@ -17,7 +17,8 @@ from pathlib import Path
 from leadersim._fuzz.budget import SearchLimits
 from leadersim._fuzz.families import FuzzTarget
 from leadersim._fuzz.search import FuzzSearch, FuzzStats, first_case
-from leadersim._sweep.pools import cores, pool_for
+from leadersim._sweep.pool_choice import pool_for
+from leadersim._sweep.pools import cores
 from sim.untrusted.files import write_text
 from tests.support.paths import ROOT
 

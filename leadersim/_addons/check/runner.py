@@ -21,7 +21,8 @@ from typing import Any
 from pydantic import TypeAdapter
 
 from leadersim._addons.check.battery import Limit, LimitSearch, TrialResult, Trials
-from leadersim._sweep.pools import Pool, pool_for
+from leadersim._sweep.pool_choice import pool_for
+from leadersim._sweep.pools import Pool
 from leadersim._sweep.worker import CODE
 from sim.errors import UserError, needs_extra
 from sim.untrusted.files import read_file, write_text

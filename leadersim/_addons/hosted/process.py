@@ -35,8 +35,7 @@ from sim.workloads.application import StoreRequests
 from sim.workloads.registry import RESOURCE
 
 if TYPE_CHECKING:
-    from sim.nodes.host import NodeHost
-    from sim.nodes.node import Node
+    from sim.nodes.node import Node, NodeHost
 
 Main = Callable[..., Awaitable[Any] | None]
 POLL_NS = 10 * MS

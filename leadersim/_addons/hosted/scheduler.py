@@ -28,8 +28,7 @@ from sim.errors import NotSimulated
 from sim.nodes.clock import NodeTimer
 
 if TYPE_CHECKING:
-    from sim.nodes.host import NodeHost
-    from sim.nodes.node import Node
+    from sim.nodes.node import Node, NodeHost
 
 T = TypeVar("T")
 MAX_WAIT_NS = 1 << 60

@@ -16,7 +16,7 @@ from collections import deque
 from contextlib import ExitStack, suppress
 from itertools import count
 from pathlib import Path
-from typing import TYPE_CHECKING, TypeVar
+from typing import TypeVar
 
 import psutil
 from pydantic import BaseModel, ValidationError
@@ -28,9 +28,6 @@ from leadersim.protocol import (
 )
 from sim.interface import call_cache
 from sim.kernel import run_limits
-
-if TYPE_CHECKING:
-    from leadersim._addons.library.nodes import Server
 
 VERSION = 1
 """The version of the format of events and answers."""
@@ -122,7 +119,7 @@ class Adapter:
             resources.enter_context(guard)
             theirs.close()
 
-    def add_process(self, server: Server) -> list[int]:
+    def add_process(self, server: object) -> list[int]:
         """Return the number of a new process and, for some, that of a twin which gets the same events."""
         number = next(self._numbers)
         processes = [2 * number]

@@ -13,7 +13,7 @@ import pytest
 
 import leadersim
 from analysis.render import Answer
-from leadersim._sweep import planning, pools
+from leadersim._sweep import planning, pool_choice, pools
 from leadersim._sweep.placement import Placement, choose_placement
 from leadersim._sweep.user_code import UserCode
 from leadersim.errors import UserError
@@ -82,7 +82,7 @@ def test_by_default_no_worker_runs_the_code(
     tmp_path: Path,
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
-    monkeypatch.setattr(pools, "SERIAL_S", 0)  # so that workers would pay off
+    monkeypatch.setattr(pool_choice, "SERIAL_S", 0)  # so that workers would pay off
     monkeypatch.setattr(planning, "PROBE_S", 0)
 
     assert "saved-files" not in list_codes(call(module, None))
@@ -167,10 +167,10 @@ def test_the_command_line_may_use_all_cores() -> None:
 
 def test_the_default_pool_has_all_cores_except_under_xdist(monkeypatch: pytest.MonkeyPatch) -> None:
     monkeypatch.setattr(pools, "cores", lambda: 3)
-    with pools.pool_for(None, None) as default, pools.pool_for(None, 2) as chosen:
+    with pool_choice.pool_for(None, None) as default, pool_choice.pool_for(None, 2) as chosen:
         assert (default.workers, chosen.workers) == (1, 2)
     monkeypatch.delenv("PYTEST_XDIST_WORKER")
-    with pools.pool_for(None, None) as default:
+    with pool_choice.pool_for(None, None) as default:
         assert default.workers == 3
 
 

@@ -20,7 +20,8 @@ import yaml
 
 import leadersim
 from leadersim._sweep import pools
-from leadersim._sweep.pools import LocalPool, Pool, pool_for
+from leadersim._sweep.pool_choice import pool_for
+from leadersim._sweep.pools import LocalPool, Pool
 from leadersim._sweep.user_code import UserCode
 from leadersim.errors import UserError
 from protocols import registry

@@ -1,4 +1,4 @@
-checksum: 2977785827
+checksum: 763803824
 releases:
   v0.33.13:
     failed: [0, 8, 9, 11, 23, 24, 26, 27]

@@ -1,4 +1,4 @@
-checksum: 1980616730
+checksum: 1666122219
 releases:
   v0.33.13:
     failed: []

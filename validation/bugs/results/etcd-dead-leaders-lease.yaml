@@ -1,4 +1,4 @@
-checksum: 1821053336
+checksum: 166466277
 releases:
   v3.3.13:
     failed: [4, 11, 12, 13, 16, 23, 27]

@@ -1,4 +1,4 @@
-checksum: 3902295487
+checksum: 2782992462
 releases:
   v3.2.32:
     failed: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

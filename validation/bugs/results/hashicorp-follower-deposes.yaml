@@ -1,4 +1,4 @@
-checksum: 483304247
+checksum: 2814265981
 releases:
   v1.3.9:
     failed: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

@@ -1,4 +1,4 @@
-checksum: 3798106483
+checksum: 884798404
 releases:
   v1.3.2:
     failed: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

@@ -1,4 +1,4 @@
-checksum: 1404630523
+checksum: 1909238675
 releases:
   v1.1.0:
     failed: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

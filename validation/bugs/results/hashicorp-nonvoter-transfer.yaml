@@ -1,4 +1,4 @@
-checksum: 2252445505
+checksum: 1611516715
 releases:
   v1.1.2:
     failed: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

@@ -1,4 +1,4 @@
-checksum: 132168496
+checksum: 4075415652
 releases:
   v1.7.0:
     failed: [0, 1, 2, 3, 4, 5, 6, 7, 8, 9]

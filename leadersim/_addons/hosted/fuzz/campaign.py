@@ -10,7 +10,7 @@ from leadersim._fuzz.budget import SearchLimits
 from leadersim._fuzz.families import Counterexample
 from leadersim._fuzz.fuzzer import FuzzCampaign
 from leadersim._fuzz.passed import describe_pass
-from leadersim._sweep.pools import pool_for
+from leadersim._sweep.pool_choice import pool_for
 
 
 class ServiceCampaign(FuzzCampaign):

@@ -31,8 +31,7 @@ from protocols.api import SECOND, Timer
 from sim.errors import one_line
 
 if TYPE_CHECKING:
-    from sim.nodes.host import NodeHost
-    from sim.nodes.node import Node
+    from sim.nodes.node import Node, NodeHost
 
 _REASONS = re.compile(
     r"(?i)demot(ed|ing) self (because|after)|not promoting|failed to update leader lock$|lost leader"
