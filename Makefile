@@ -39,7 +39,7 @@ fix: .venv/.installed-dev ## format, repair what can be repaired, and renew the 
 notebook: .venv/.installed-user .venv/.installed-notebook ## open the notebooks in JupyterLab
 	$(BIN)/jupyter lab --notebook-dir notebooks
 
-bench: .venv/.installed-dev ## measure the speed, as ratios and counts (20 minutes)
+bench: .venv/.installed-dev ## measure the speed, as ratios and counts (half an hour)
 	$(PIP) --editable '.[bench]'
 	$(BIN)/python -m tools.benchmarks
 
