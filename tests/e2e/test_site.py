@@ -72,7 +72,7 @@ def test_the_landing_page_opens_with_a_live_diagram(browser: Any, site: Path) ->
     """This site has no playground, so the diagram cannot depend on Python."""
     opened = Page(browser, (site / "index.html").as_uri(), viewport={"width": 1280, "height": 720})
     frame = opened.page.locator(".runs iframe:visible")
-    election = frame.content_frame.get_by_role("button", name="was elected")
+    election = frame.content_frame.get_by_role("button", name="was elected").last
     assert election.bounding_box()["y"] < 720
     assert frame.content_frame.locator(".harm").count() == 0  # a plain failover
     election.click()
