@@ -178,7 +178,7 @@ def test_mistake_in_a_file_has_its_place(folder: Path) -> None:
     (folder / "wrong.yaml").write_text(WRONG)
     done = pytest_in(folder, "--continue-on-collection-errors")
 
-    assert "wrong.yaml:6:24: protocol.nods: " in done.stdout
+    assert "wrong.yaml:7:24: protocol.nods: " in done.stdout
     assert "1 passed, 1 error" in done.stdout
 
 
