@@ -26,8 +26,9 @@ from __future__ import annotations
 
 from leadersim._signatures import add_signatures
 from sim.faults import FAULTS
+from sim.faults.active import ActiveFault
 from sim.faults.admin import Campaign, DeleteLock, Members, Transfer
-from sim.faults.base import ActiveFault, Fault
+from sim.faults.base import Fault
 from sim.faults.disk_and_clock import ClockFault, DiskFault, Drift
 from sim.faults.network import (
     Bridge,

@@ -6,11 +6,11 @@ from typing import Any, Literal, NotRequired, TypeAlias, TypedDict
 from sim.syntax.python_values import RandomVariable, Samples
 
 from leadersim import config as _config
+from sim.faults.active import ActiveFault as ActiveFault
 from sim.faults.admin import Campaign as _Campaign
 from sim.faults.admin import DeleteLock as _DeleteLock
 from sim.faults.admin import Members as _Members
 from sim.faults.admin import Transfer as _Transfer
-from sim.faults.base import ActiveFault as ActiveFault
 from sim.faults.base import Fault as Fault
 from sim.faults.disk_and_clock import ClockFault as _ClockFault
 from sim.faults.disk_and_clock import DiskFault as _DiskFault

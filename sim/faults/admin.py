@@ -15,7 +15,8 @@ from protocols import api
 from protocols.common.callbacks import check_result
 from protocols.registry import BUILT_IN
 from sim.errors import UserError
-from sim.faults.base import ActiveFault, Fault
+from sim.faults.active import ActiveFault
+from sim.faults.base import Fault
 from sim.faults.wording import describe_selector
 from sim.syntax.base import Context, Model
 from sim.syntax.mistakes import Mistake
@@ -46,7 +47,7 @@ class Campaign(Fault):
         """Send the command to the running targets. A leader stays leader."""
         for node in on.nodes:
             if node.process is not None and not node.paused:
-                _check(on, node.process)
+                _check(self, on, node.process)
                 check_result(getattr(node.process, self.command)())
 
 
@@ -89,9 +90,9 @@ class Transfer(Fault):
     def begin(self, on: ActiveFault) -> None:
         """Send the command, unless `to` currently selects no node."""
         if self.to is None:
-            _send(on, api.TransferLeadership(None))
+            _send(self, on, api.TransferLeadership(None))
         elif on.groups[1]:
-            _send(on, api.TransferLeadership(on.groups[1][0]))
+            _send(self, on, api.TransferLeadership(on.groups[1][0]))
 
 
 class _Membership(Model):
@@ -163,7 +164,7 @@ class Members(Fault):
 
     def begin(self, on: ActiveFault) -> None:
         """Send the command to the nodes of `of`."""
-        _send(on, api.ChangeMembers(*self._parts(on)))
+        _send(self, on, api.ChangeMembers(*self._parts(on)))
 
     def _parts(self, on: ActiveFault) -> list[Nodes]:
         """Return the new voters, the new learners and the nodes that are removed."""
@@ -255,21 +256,21 @@ def _explain_missing_lock(spec: api.ProtocolSpec, group: api.Group, context: Con
     return f"the servers of {name} have no handler for the message DeleteLock"
 
 
-def _send(on: ActiveFault, command: object) -> None:
+def _send(fault: Fault, on: ActiveFault, command: object) -> None:
     """Send an admin command to each target that is up."""
     for node in on.nodes:
         if node.process is None:
             continue
-        _check(on, node.process)
+        _check(fault, on, node.process)
         node.receive(node.name, command)
 
 
-def _check(on: ActiveFault, process: api.Process) -> None:
+def _check(fault: Fault, on: ActiveFault, process: api.Process) -> None:
     """Reject an unsupported command whose target is only known at run time, such as "that node"."""
-    if not supports(process, on.fault.command):
+    if not supports(process, fault.command):
         protocol = on.world.protocol.name
-        advice = advise_on_command(on.fault, on.world.parameters)
-        raise UserError(f"{on.fault.name}: a {protocol} process does not support this admin command{advice}")
+        advice = advise_on_command(fault, on.world.parameters)
+        raise UserError(f"{fault.name}: a {protocol} process does not support this admin command{advice}")
 
 
 def advise_on_command(fault: Fault, parameters: object) -> str:

@@ -11,7 +11,8 @@ from pydantic import Field
 
 from protocols import api
 from sim.errors import UserError
-from sim.faults.base import ActiveFault, AffectedPart, Fault, Held
+from sim.faults.active import ActiveFault, Held
+from sim.faults.base import AffectedPart, Fault
 from sim.faults.wording import describe_selector
 from sim.syntax.base import Context
 from sim.syntax.mistakes import Mistake

@@ -9,7 +9,8 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import ActiveFault, AffectedPart, Fault
+from sim.faults.active import ActiveFault
+from sim.faults.base import AffectedPart, Fault
 from sim.faults.wording import describe_selector, with_duration
 from sim.rng.distributions import Constant, Distribution, get_for_node
 from sim.syntax.base import Model, RateError, SignedDuration

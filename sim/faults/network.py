@@ -10,15 +10,8 @@ from typing import TYPE_CHECKING, Annotated, Any, ClassVar, Literal, NamedTuple,
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import (
-    NETWORK,
-    ActiveFault,
-    AffectedPart,
-    Fault,
-    Mode,
-    RequiredDuration,
-    has_timing_jitter,
-)
+from sim.faults.active import ActiveFault
+from sim.faults.base import NETWORK, AffectedPart, Fault, Mode, RequiredDuration, has_timing_jitter
 from sim.faults.class_names import ClassName, find_unknown_class
 from sim.faults.wording import describe_selector, in_words
 from sim.syntax.base import Context, Model, PositiveDuration, keys_of
@@ -703,7 +696,7 @@ class Heal(Fault):
 
     def begin(self, on: ActiveFault) -> None:
         """End every active fault whose class sets `heals`."""
-        on.end_all(self.ends)
+        on.end_others()
 
     def ends(self, other: Fault) -> bool:
         """Return whether the class of `other` sets `heals`."""

@@ -16,7 +16,8 @@ from pydantic import Field
 
 from protocols import api
 from sim.errors import UserError
-from sim.faults.base import ActiveFault, Fault, Held, RequiredDuration
+from sim.faults.active import ActiveFault, Held
+from sim.faults.base import Fault, RequiredDuration
 from sim.faults.daemons import DaemonKey, ProcessFault, control_daemon, is_daemon_down, is_daemon_paused
 from sim.rng.distributions import Constant, get_for_node
 from sim.syntax.base import Context, Factor, PositiveDuration

@@ -8,7 +8,8 @@ from typing import TYPE_CHECKING, Any, Literal, Self
 
 from pydantic import Field, model_validator
 
-from sim.faults.base import ActiveFault, Fault
+from sim.faults.active import ActiveFault
+from sim.faults.base import Fault
 from sim.faults.network import around
 from sim.faults.triggers import REQUEST_SENT
 from sim.syntax.base import PositiveDuration

@@ -1,4 +1,4 @@
-"""A simulated machine, and the `Host` through which its process acts.
+"""A simulated machine, and the life of its process.
 
 A `Node` lasts for the whole run, with its clock, its disk and its TCP stack. Its process does not: `start`
 creates one from what is on the disk, and `crash` discards it. Each process gets a new `NodeHost`.
@@ -22,19 +22,16 @@ from __future__ import annotations
 from collections import deque
 from collections.abc import Callable, Iterable, Mapping
 from functools import partial
-from math import isfinite
-from numbers import Real
-from typing import TYPE_CHECKING, Any
+from typing import TYPE_CHECKING, Any, Protocol
 
-from protocols.api import NOTES, Handler, Process, RestartPolicy, Storage
-from protocols.api.host import make_instance_id
-from protocols.common.callbacks import check_result, check_timer
+from protocols.api import Handler, Host, Process, RestartPolicy, Storage
+from protocols.common.callbacks import check_result
 from protocols.common.tcp import Stack
 from sim.kernel.lazy_table import LazyTable
-from sim.kernel.recorder import Trace, bind_listeners
+from sim.kernel.recorder import Trace
 from sim.nodes.clock import Clock, NodeTimer, TracedTimer
 from sim.nodes.cpu import Cpu
-from sim.nodes.disk import Disk, DiskFull
+from sim.nodes.disk import Disk
 from sim.nodes.handlers import (
     UniformHandlers,
     Wakeup,
@@ -43,7 +40,6 @@ from sim.nodes.handlers import (
     check_unchanged,
     on_class,
     on_wakeup,
-    unknown_note,
 )
 from sim.nodes.supervisor import Supervisor
 from sim.nodes.terms import Terms, check_term
@@ -56,7 +52,6 @@ from sim.trace.records import (
     LeadershipChecked,
     LostLeadership,
     LostServerLeadership,
-    Measured,
     MessageOutcome,
     Paused,
     Resumed,
@@ -64,22 +59,28 @@ from sim.trace.records import (
     StartRefused,
     TimerFired,
     TimerSet,
-    WaitBegan,
 )
 
 if TYPE_CHECKING:
     from sim.network.network import Network
-    from sim.rng.streams import Stream
 
 
-Create = Callable[["NodeHost", Storage], Process]
+Create = Callable[[Host, Storage], Process]
+Outbox = list[tuple[str | Callable[[Any], None], Any]]
+"""Pairs of a target node and a message, or of a function of the TCP stack and its argument."""
+
+
+class BufferingHost(Host, Protocol):
+    """A host whose `outbox` collects messages while a record is on its way to the disk."""
+
+    outbox: Outbox | None
 
 
 class Node:
     """A machine. Its clock, disk and TCP stack persist, while its process crashes and restarts."""
 
     __slots__ = (
-        "_cpu", "_create", "_ending", "_is_watched", "_loopback", "_overdue", "_passes_check", "_random",
+        "_cpu", "_create", "_ending", "_is_watched", "_loopback", "_make_host", "_overdue", "_passes_check",
         "_registered", "_supervisor", "_table", "_tcp_timer", "boots", "clock", "contends",
         "disk", "down_table", "frozen", "handlers", "has_own_token", "host", "host_up", "inbox",
         "incarnation", "is_restart_due", "kernel", "leading_term", "name", "network", "paused", "process",
@@ -93,7 +94,7 @@ class Node:
         clock: Clock,
         disk: Disk,
         create: Create,
-        random: Stream,
+        make_host: Callable[[Node], BufferingHost],
         restart: RestartPolicy = "never",
     ) -> None:
         # The machine.
@@ -112,9 +113,9 @@ class Node:
 
         # Its process.
         self._create = create
-        self._random = random
+        self._make_host = make_host
         self.process: Process | None = None
-        self.host: NodeHost | None = None
+        self.host: BufferingHost | None = None
         self.incarnation = -1  # counts the processes from 0
         self.paused = False
         self.stopping = False  # the process has received SIGTERM
@@ -171,7 +172,7 @@ class Node:
             self.host_up = True
 
         self._loopback = deque()  # what the last process sent to itself is lost
-        self.host = NodeHost(self, self._random)
+        self.host = self._make_host(self)
         process = self._create(self.host, self.disk.image.copy())
         self.process = process
         check_handlers(process)
@@ -582,142 +583,3 @@ class Node:
             self.receive(self.name, Wakeup(work))
         else:
             work()
-
-
-# The host of a process --------------------------------------------------------------------------
-
-
-Outbox = list[tuple[str | Callable[[Any], None], Any]]
-"""Pairs of a target node and a message, or of a function of the TCP stack and its argument."""
-
-
-class NodeHost:
-    """The `protocols.api.Host` of one incarnation of a process.
-
-    It makes a save a barrier: while a record is on its way to the disk, messages wait in an outbox. A vote
-    therefore never leaves before it is durable.
-    """
-
-    __slots__ = (
-        "_disk", "_later", "_listeners", "_node", "_saving", "_synced", "_timers",
-        "_waiting", "id", "instance_id", "now", "outbox", "random", "tcp", "wall",
-    )  # fmt: skip
-
-    def __init__(self, node: Node, random: Stream) -> None:
-        self.id = node.name
-        self.instance_id = make_instance_id(node.incarnation)
-        self.random = random
-        self.now = node.clock.now
-        self.wall = node.clock.wall
-        self.tcp = node.tcp
-        self._node = node
-        self._disk = node.disk
-        # Fetched as late as possible, so that most listeners have already subscribed.
-        self._listeners = node.trace.of_node(node.name)
-        self._saving = self._listeners["saving"]
-        self._synced = self._listeners["saved"]
-        self._timers: dict[str, NodeTimer] = {}
-        # Messages that wait for the current fsync and for the next one. None if there is no such fsync.
-        self._waiting: Outbox | None = None
-        self._later: Outbox | None = None
-        self.outbox: Outbox | None = None  # whichever of the two receives new messages
-        node.disk.durable = self._on_durable
-
-    def send(self, to: str, message: object) -> None:
-        """Send once everything saved before is durable."""
-        if self.outbox is None or getattr(message, "overtakes_saves", False):
-            self._node.routes[to](message)
-        else:
-            self.outbox.append((to, message))
-
-    def save(self, record: object) -> None:
-        """Write a record to the disk. Later messages wait until it is durable."""
-        for listener in self._saving:
-            listener(self.id, record)
-        disk = self._disk
-        if disk.flawless:  # the record is durable at once
-            disk.save(record)
-            for listener in self._synced:
-                listener(self.id, 1)
-            return
-        # A record that misses the running fsync waits for the next, and so do the messages after it:
-        #
-        #     send a   save   send b   save   send c
-        #
-        # Here a leaves at once, b after the first fsync (`_waiting`), and c after the second (`_later`).
-        if self._waiting is None:
-            self.outbox = self._waiting = []
-        elif self._later is None:
-            self.outbox = self._later = []
-        try:
-            disk.write(record)
-        except DiskFull:
-            self._node.crash_after_step("disk full")
-
-    def _on_durable(self, count: int) -> None:
-        outbox = self._waiting
-        self._waiting = self._later
-        self._later = None
-        if self._waiting is None:
-            self.outbox = None
-        for listener in self._synced:
-            listener(self.id, count)
-        for to, message in outbox or ():
-            if isinstance(to, str):
-                self._node.transmit(to, message)
-            else:
-                to(message)
-
-    def timer(self, name: str, callback: Callable[[], None]) -> NodeTimer:
-        """Return the timer with this name. An existing timer keeps its callback."""
-        timer = self._timers.get(name)
-        if timer is None:
-            timer = self._timers[name] = self._node.timer(name, callback)
-        check_timer(name, callback, timer.callback)
-        return timer
-
-    def exit(self, reason: str) -> None:
-        """End the process when its current handler returns."""
-        self._node.exit(reason)
-
-    def lead(self, term: int | None = None) -> None:
-        """Record that the process considers itself leader."""
-        self._node.start_leading(term)
-
-    def follow(self, reason: str) -> None:
-        """Record that the process has stopped leading."""
-        if reason in ("crashed", "end"):  # the simulator's own words for a dead process, and the end of a run
-            reason = f'"{reason}"'
-        self._node.stop_leading(reason)
-
-    def release(self, reason: str = "released") -> None:
-        """Record that the process has given up its lock on purpose."""
-        self._node.stop_leading(reason, released=True)
-
-    def note(self, kind: str, *values: object) -> None:
-        """Call the listeners to `kind`."""
-        if kind not in NOTES:
-            raise unknown_note(kind)
-        for listener in self._listeners[kind]:
-            listener(self.id, *values)
-
-    def noter(self, kind: str) -> Callable[..., None]:
-        """Return a function that calls the listeners to `kind`, including those added later."""
-        if kind not in NOTES:
-            raise unknown_note(kind)
-        return bind_listeners(self.id, kind, self._listeners[kind])
-
-    def measure(self, name: str, value: float) -> None:
-        """Record a value of the protocol's own."""
-        is_finite_number = isinstance(value, Real) and isfinite(value)
-        if not isinstance(name, str) or not is_finite_number:
-            raise ValueError(f"measure({name!r}, {value!r}): expected a name and a finite number")
-        self._node.trace.add_observation(Measured(self._node.now, self.id, name, float(value)))
-
-    def narrate(self, sentence: str, /, **values: object) -> None:
-        """Record a wait, and call the listeners to all steps. There are none unless the trace is full."""
-        lasts_ns = values.get("lasts_ns")
-        if isinstance(lasts_ns, int) and len(values) == 1 and "{lasts_ns}" in sentence:
-            self._node.trace.add_observation(WaitBegan(self._node.now, self.id, sentence, lasts_ns))
-        for listener in self._listeners["narrated"]:
-            listener(self.id, sentence, values)

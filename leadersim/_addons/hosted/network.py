@@ -22,7 +22,7 @@ from protocols.common.tcp import SEND_BUFFER, Connection, Connections, Timeouts
 from sim.faults.triggers import REQUEST_SENT
 
 if TYPE_CHECKING:
-    from sim.nodes.node import NodeHost
+    from sim.nodes.host import NodeHost
 
 FIRST_FD = 512
 """The lowest descriptor of a socket or pipe. Those of files are real, and lower."""

@@ -35,7 +35,8 @@ from sim.workloads.application import StoreRequests
 from sim.workloads.registry import RESOURCE
 
 if TYPE_CHECKING:
-    from sim.nodes.node import Node, NodeHost
+    from sim.nodes.host import NodeHost
+    from sim.nodes.node import Node
 
 Main = Callable[..., Awaitable[Any] | None]
 POLL_NS = 10 * MS

@@ -28,7 +28,8 @@ from sim.errors import NotSimulated
 from sim.nodes.clock import NodeTimer
 
 if TYPE_CHECKING:
-    from sim.nodes.node import Node, NodeHost
+    from sim.nodes.host import NodeHost
+    from sim.nodes.node import Node
 
 T = TypeVar("T")
 MAX_WAIT_NS = 1 << 60

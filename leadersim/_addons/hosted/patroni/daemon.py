@@ -31,7 +31,8 @@ from protocols.api import SECOND, Timer
 from sim.errors import one_line
 
 if TYPE_CHECKING:
-    from sim.nodes.node import Node, NodeHost
+    from sim.nodes.host import NodeHost
+    from sim.nodes.node import Node
 
 _REASONS = re.compile(
     r"(?i)demot(ed|ing) self (because|after)|not promoting|failed to update leader lock$|lost leader"

@@ -19,7 +19,7 @@ from protocols.quorum_rules import Obstacle
 from protocols.raft.observer import Observer
 
 if TYPE_CHECKING:
-    from sim.nodes.node import NodeHost
+    from sim.nodes.host import NodeHost
 
 _KEYS = ("sync", "status", "history", "failsafe")
 

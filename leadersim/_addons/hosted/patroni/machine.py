@@ -32,7 +32,8 @@ from protocols.common.replication import Branch, FindPrimary, Position, PrimaryI
 from sim.trace.records import ReasonLogged
 
 if TYPE_CHECKING:
-    from sim.nodes.node import Node, NodeHost
+    from sim.nodes.host import NodeHost
+    from sim.nodes.node import Node
 
 FORMED_NS = 5 * SECOND
 """The time by which the first leader race is normally over."""
