@@ -61,13 +61,23 @@ class _Extensible:
     def __init_subclass__(cls) -> None:
         super().__init_subclass__()
         parent = next(base for base in cls.__mro__ if _Extensible in base.__bases__)
-        for name, method in list(vars(cls).items()):
-            if not inspect.isfunction(method):
-                continue
+        if cls is parent:
+            return
+        for name, method in _find_new_methods(cls).items():
             if name in cls._documented:
                 setattr(cls, name, _add_checks(method, getattr(parent, name)))
             elif not hasattr(parent, name):
                 _check_spelling(cls, name)
+
+
+def _find_new_methods(process: type) -> dict[str, Callable[..., object]]:
+    """Return the methods of a class and of its mixins, without those of an extensible base class."""
+    bases = [base for base in process.__mro__[1:] if issubclass(base, _Extensible)]
+    return {
+        name: method
+        for name, method in inspect.getmembers_static(process, inspect.isfunction)
+        if not any(getattr_static(base, name, None) is method for base in bases)
+    }
 
 
 def _add_checks(override: Callable[..., object], original: Callable[..., object]) -> Callable[..., object]:
@@ -101,7 +111,8 @@ def _require_result(method: Callable[..., object], advice: str) -> Callable[...,
 
 
 def _check_spelling(process: type[_Extensible], name: str) -> None:
-    inherited = [method for method in process._documented if method not in vars(process)]
+    overrides = _find_new_methods(process)
+    inherited = [method for method in process._documented if method not in overrides]
     if not name.startswith("_") and (meant := get_close_matches(name, inherited, n=1, cutoff=0.9)):
         raise UserError(
             f"{process.__name__}.{name} overrides nothing; did you mean {meant[0]}? If it is a method of "

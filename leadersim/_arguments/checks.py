@@ -38,6 +38,7 @@ from sim.syntax.python_values import (
     convert_value,
 )
 from sim.syntax.quantities import positive_duration
+from sim.trace.records import BY_KIND
 from sim.untrusted.files import expand_home
 
 P = ParamSpec("P")
@@ -145,6 +146,14 @@ def _choice(choices: Collection[str], value: Any) -> str:
     return value
 
 
+def _kinds_of_record(value: Any) -> list[str]:
+    kinds = list_names("a list of kinds of trace events such as ['noted']", value)
+    for kind in kinds:
+        if kind not in BY_KIND:
+            raise UserError(f"unknown kind of trace event {kind!r}{nearest(kind, BY_KIND)}")
+    return kinds
+
+
 def _duration(value: Any) -> str:
     """Return a positive duration as text."""
     converted = convert_value(value)
@@ -238,7 +247,7 @@ CHECKS: dict[str, Callable[[Any], Any]] = {
     "name": partial(check_instance, str, "text"),
     "out": partial(_path, "the path of a directory"),
     "path": partial(_path, "a path"),
-    "leave_out": partial(list_names, "a list of kinds of trace events such as ['noted']"),
+    "leave_out": _kinds_of_record,
     "jobs": partial(_integer, 1, 1000),
     "scheduler": lambda value: str(_path("the address or the file of a Dask scheduler", value)),
     "lose_state": partial(check_instance, bool, "True or False"),

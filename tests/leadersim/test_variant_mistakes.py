@@ -47,6 +47,28 @@ def test_an_override_in_a_mixin_gets_no_warning(recwarn: pytest.WarningsRecorder
     assert not recwarn
 
 
+def test_a_misspelt_override_in_a_mixin_is_refused():
+    mixin = type("Mixin", (), {"on_vote_grantd": lambda self: None})
+
+    with pytest.raises(UserError, match="did you mean on_vote_granted"):
+        type("Mine", (mixin, RaftServer), {})
+
+
+def test_an_override_in_a_mixin_must_return_its_decision():
+    mixin = type("Mixin", (), {"may_campaign": lambda self: None})
+    forgetful = variant(type("Mine", (mixin, RaftServer), {}))
+
+    with pytest.raises(UserError, match="returned None"):
+        leadersim.run("leader-crash", protocol=forgetful)
+
+
+def test_a_mixin_that_the_parent_hides_overrides_nothing():
+    mixin = type("Mixin", (), {"may_campaign": lambda self: True})
+
+    with pytest.warns(UserWarning, match="Mine overrides no method"):
+        variant(type("Mine", (RaftServer, mixin), {}))
+
+
 @pytest.mark.parametrize(
     ("parent", "method", "advice"),
     [

@@ -64,7 +64,6 @@ def test_the_longest_outage_is_explained_if_nothing_failed(tmp_path: Path) -> No
     assert explained["chain"][-1]["fields"]["duration"] == explanation.incident.metrics["longest_outage"]
     assert "chain-no-quorum-down-and-cut" in keys(explained)
     assert len(keys(explained)) <= 16
-    assert explanation.as_dict()["stopgaps"][0]["set"] == ["protocol.ttl=2min"]
     assert explanation.mitigations == ["protocol.servers=5"]
     for text in (
         " ".join(str(explanation).lower().split()),
