@@ -113,7 +113,9 @@ def _require_result(method: Callable[..., object], advice: str) -> Callable[...,
 def _check_spelling(process: type[_Extensible], name: str) -> None:
     overrides = _find_new_methods(process)
     inherited = [method for method in process._documented if method not in overrides]
-    if not name.startswith("_") and (meant := get_close_matches(name, inherited, n=1, cutoff=0.9)):
+    meant = get_close_matches(name, inherited, n=1, cutoff=0.9)
+    meant += [method for method in inherited if sorted(method) == sorted(name)]  # swapped letters
+    if meant and not name.startswith("_"):
         raise UserError(
             f"{process.__name__}.{name} overrides nothing; did you mean {meant[0]}? If it is a method of "
             "your own, begin its name with an underscore."

@@ -573,7 +573,7 @@ protocols:
       and the mean overlap is within 0.1 s of that with ZooKeeper 3.8.0 and its Java client if the clock is accurate or
       up to 40 % slow. With a clock that is 50 % slow, it is 0.35 s longer. A leader that resumes from a long pause keeps
       leading for 200 ms. Real Curator 5.9.0 took 103 to 114 ms with ZooKeeper's client 3.8.4, and 202 to 229 ms with
-      client 3.9.3. These delays were added from the client's source code after that measurement. When a znode is
+      client 3.9.3. The model is fitted to these trials, so they are not independent evidence. When a znode is
       deleted, the same clients become leader as with kazoo and Curator 5.9.0, within half a second of the real times,
       and the lock holder does not notice. When the only ZooKeeper server is wiped, crashes or is paused, the median time
       until a Curator client leads again is within 1 s of that of Curator 5.9.0 with ZooKeeper 3.9.3. When all three

@@ -27,6 +27,12 @@ def test_a_misspelt_override_is_refused() -> None:
         type("Mine", (RaftServer,), {"election_timout": lambda self: 1})
 
 
+@pytest.mark.parametrize(("name", "meant"), [("renwe", "renew"), ("hodl", "hold")])
+def test_swapped_letters_in_a_short_name_are_refused(name, meant):
+    with pytest.raises(UserError, match=f"did you mean {meant}"):
+        type("Mine", (LeaseContender,), {name: lambda self: 1})
+
+
 @pytest.mark.parametrize("name", ["_election_timout", "choose_timeout"])
 def test_a_method_of_your_own_is_allowed(name: str) -> None:
     methods = {name: lambda self: 1, "may_campaign": lambda self: True}
