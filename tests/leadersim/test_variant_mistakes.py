@@ -27,7 +27,7 @@ def test_a_misspelt_override_is_refused() -> None:
         type("Mine", (RaftServer,), {"election_timout": lambda self: 1})
 
 
-@pytest.mark.parametrize(("name", "meant"), [("renwe", "renew"), ("hodl", "hold")])
+@pytest.mark.parametrize(("name", "meant"), [("renwe", "renew"), ("rets", "rest")])
 def test_swapped_letters_in_a_short_name_are_refused(name, meant):
     with pytest.raises(UserError, match=f"did you mean {meant}"):
         type("Mine", (LeaseContender,), {name: lambda self: 1})
