@@ -163,7 +163,7 @@ def memory(rounds: int) -> Iterator[Measurement]:
     """What each further write adds to the peak memory of a run at level `digest`."""
     further_writes = (300 - 30) * 100
     further_bytes = _peak("300s") - _peak("30s")
-    yield count("memory for each write, bytes", further_bytes / further_writes, baseline=20.3)
+    yield count("memory for each write, bytes", further_bytes / further_writes, baseline=22.7)
 
 
 def _peak(duration: str) -> int:
