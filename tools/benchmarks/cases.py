@@ -318,7 +318,7 @@ def many_nodes(rounds: int) -> Iterator[Measurement]:
 
 def memory_of_many_nodes(rounds: int) -> Iterator[Measurement]:
     """The most memory that Python's objects take during a failover among 1,000 nodes."""
-    for protocol, baseline in ("raft", 50.1), ("lease", 60.2), ("zookeeper", 58.8):
+    for protocol, baseline in ("raft", 50.1), ("lease", 33.6), ("zookeeper", 47.2):
         _run_and_describe(make_cluster(protocol, _CRASH, nodes=3))  # imports do not count
         peak = _trace_peak(partial(_run_and_describe, make_cluster(protocol, _CRASH, nodes=1000)))
         yield count(f"memory for 1,000 nodes of {protocol}, MB", peak / 1e6, baseline)
