@@ -341,7 +341,8 @@ def drags(rounds: int) -> Iterator[Measurement]:
     """A fault is dragged in `leadersim play`, a run of 60 s with five nodes: when the lanes have followed."""
     playground = open_source("five-nodes-and-a-store")
     setup = playground.start()["setup"]
-    run = Turns({"run": lambda: playground.draw(setup), "trials": _ten_trials()}, rounds)
+    setups = iter([{**setup, "seed": seed} for seed in range(rounds + 1)])  # the page keeps its last run
+    run = Turns({"run": lambda: playground.draw(next(setups)), "trials": _ten_trials()}, rounds)
     yield cpu_ratio(
         "run and drawing for the page / crash trial", run.ratio("run", "trials") * 10, baseline=23
     )
