@@ -43,7 +43,7 @@ bench: .venv/.installed-dev ## measure the speed, as ratios and counts (half an 
 	$(PIP) --editable '.[bench]'
 	$(BIN)/python -m tools.benchmarks
 
-# Independent parts of the soak. Each takes ten to twenty minutes on two cores.
+# Independent parts of the soak. Each takes five to thirty minutes on two cores.
 SOAK_results := tests/property
 SOAK_models := tests/validation tests/repository tests/sim tests/addons/hosted
 SOAK_commands := tests/leadersim tests/addons/check tests/addons/library
