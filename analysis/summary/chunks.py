@@ -80,7 +80,7 @@ class Chunk:
         aggregate = self.aggregate
         try:
             return Chunk({name: PackedRows(name, self.to_arrow(name)) for name in self._tables}, aggregate)
-        except (OverflowError, TypeError, ValueError):
+        except OverflowError, TypeError, ValueError:
             # A user's protocol may report what Arrow cannot hold, such as a term of more than 64 bits.
             return self
 

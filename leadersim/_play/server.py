@@ -96,7 +96,7 @@ class PlayServer(ThreadingHTTPServer):
                 workers = self._workers = self._workers or LocalPool(cores(), low_priority=True)
                 future = workers.call(playground.glance, *arguments)
             return future.result()
-        except (CancelledError, BrokenExecutor):
+        except CancelledError, BrokenExecutor:
             self._close_workers(workers)  # the next call starts new ones
             message = "leadersim play has ended" if self._closed else "a worker process died; try again"
             raise UserError(message) from None

@@ -45,7 +45,7 @@ def blame_user_protocol(scenario: Scenario, seed: int) -> Iterator[None]:
     """
     try:
         yield
-    except (LeadersimError, MemoryError):
+    except LeadersimError, MemoryError:
         raise
     except Exception as error:
         module = find_user_module(scenario.protocol.spec)

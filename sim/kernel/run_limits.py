@@ -234,5 +234,5 @@ def _resident_gb() -> float:
         return 0.0
     try:
         return psutil.Process().memory_info().rss / 1e9
-    except (psutil.Error, OSError):
+    except psutil.Error, OSError:
         return 0.0

@@ -90,7 +90,7 @@ def _observe(spec: ProtocolSpec) -> ObservedBehaviour:
         raise
     except AdapterError:  # it says nothing about the protocol, and must not be remembered
         raise
-    except (Exception, EndlessLoop, SystemExit):
+    except Exception, EndlessLoop, SystemExit:
         pass  # the first test case meets this bug again, and reports it
 
     timers = execution.longest_timers

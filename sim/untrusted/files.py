@@ -201,7 +201,7 @@ def entries(folder: Path, pattern: str = "*") -> list[Path]:
     """
     try:
         names = os.listdir(resolve(folder))
-    except (FileNotFoundError, NotADirectoryError):
+    except FileNotFoundError, NotADirectoryError:
         return []
     except OSError as error:
         raise UserError(f"cannot read {folder}: {error.strerror}") from None

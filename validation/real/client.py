@@ -196,7 +196,7 @@ class Client:
                         self._on_success(serial, server)
                     else:
                         self._on_refusal(serial, server)
-        except (OSError, EOFError):
+        except OSError, EOFError:
             del self._connections[server]
             for serial in self._open:
                 self._on_refusal(serial, server)

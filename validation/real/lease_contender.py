@@ -113,7 +113,7 @@ class Lease:
         if self._connection is None:
             try:
                 self._connection = await asyncio.wait_for(connect(self._address), REQUEST_TIMEOUT_S)
-            except (psycopg.OperationalError, TimeoutError):
+            except psycopg.OperationalError, TimeoutError:
                 return None
         timeout = asyncio.get_running_loop().call_later(REQUEST_TIMEOUT_S, interrupt, self._connection)
         try:

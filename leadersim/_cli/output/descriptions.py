@@ -111,7 +111,7 @@ def _list_derived_timers(spec: ProtocolSpec) -> list[str]:
         return []
     try:
         return list(spec.derive_timers(spec.parameters(), 30 * SECOND))
-    except (TypeError, ValueError):  # a parameter has no default, or the protocol has no timeout
+    except TypeError, ValueError:  # a parameter has no default, or the protocol has no timeout
         return []
 
 

@@ -21,7 +21,7 @@ async def coroutine(lease: float = 5.0, pause: float = 1.5) -> None:
     while True:
         try:
             mine = bool(await (lock.extend(lease, replace_ttl=True) if mine else lock.acquire()))
-        except (RedisError, OSError):
+        except RedisError, OSError:
             mine = False
         await asyncio.sleep(pause)
 
@@ -39,7 +39,7 @@ def thread(lease: float = 5.0, checked: bool = False) -> None:
         try:
             got = lock.extend(lease, replace_ttl=True) if until[0] else lock.acquire()
             until[0] = got and (asked + lease if checked else True)
-        except (RedisError, OSError):
+        except RedisError, OSError:
             until[0] = False
         time.sleep(1.5)
 

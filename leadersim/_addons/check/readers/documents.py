@@ -365,7 +365,7 @@ def _build_hcl(document: ConfigDocument) -> ConfigNode:
     try:
         for key in tokens:
             _add_hcl_attribute(root, key, tokens, document)
-    except (ValueError, StopIteration, IndexError, RecursionError):
+    except ValueError, StopIteration, IndexError, RecursionError:
         _refuse_blanks(document, "\xa0")
         fix = "replace its variables" if "${" in "".join(document.lines) else "correct this line"
         line = lexer.lex.lineno if lexer.lex.lineno < len(document.lines) else line  # not past the end

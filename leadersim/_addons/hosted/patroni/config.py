@@ -203,7 +203,7 @@ def parse(text: str) -> Mapping[str, Any]:
         )
         line = f" in line {error.problem_mark.line + 1}" if error.problem_mark else ""
         raise Rejected(f"Patroni rejects the file: invalid YAML{line}: {problem}") from None
-    except (yaml.YAMLError, ValueError, RecursionError, AttributeError, KeyError):
+    except yaml.YAMLError, ValueError, RecursionError, AttributeError, KeyError:
         raise Rejected("Patroni rejects the file: invalid YAML") from None
     if not isinstance(document, dict):
         raise Rejected("Patroni rejects the file: it does not contain a dict")

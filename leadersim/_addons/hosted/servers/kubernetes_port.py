@@ -151,7 +151,7 @@ def _patched(stored: Object, patch: Any, media_type: str) -> Any:
         raise ValueError("error decoding patch")
     try:
         return jsonpatch.apply_patch(stored, patch) if isinstance(patch, list) else _merged(stored, patch)
-    except (jsonpatch.JsonPatchException, jsonpatch.JsonPointerException):
+    except jsonpatch.JsonPatchException, jsonpatch.JsonPointerException:
         raise StatusError(
             "Invalid", "the server rejected our request due to an error in our request"
         ) from None

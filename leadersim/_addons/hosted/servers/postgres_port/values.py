@@ -123,7 +123,7 @@ def parsed(text: str, kind: Type) -> Any:
             return {Type.NUMERIC: Decimal, Type.FLOAT8: float}.get(kind, int)(text)
         if kind is Type.UUID:
             return str(UUID(text))
-    except (ValueError, InvalidOperation):
+    except ValueError, InvalidOperation:
         raise SqlError("22P02", f'invalid input syntax for type {kind.name.lower()}: "{text}"') from None
     return text
 
