@@ -59,7 +59,7 @@ def pytest_runtest_call() -> None:
 
 
 @pytest.hookimpl(hookwrapper=True)
-def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any, None]:
+def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) -> Generator[None, Any]:
     """Add the test's results to its report, which xdist and JUnit files also keep."""
     test = current_test.get()
     if test:

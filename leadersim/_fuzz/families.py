@@ -147,7 +147,7 @@ class FamilyResult(NamedTuple):
     left_s: float  # of the worker's budget
 
 
-FamilyResults = Generator[FamilyResult, None, None]
+FamilyResults = Generator[FamilyResult]
 
 
 class _Worker:

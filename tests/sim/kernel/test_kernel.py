@@ -72,7 +72,7 @@ def test_stop_ends_the_run_before_anything_else_of_that_instant() -> None:
     """What is queued stays queued, urgent events too, and the next run goes on with it."""
     kernel, seen = Kernel(), list[Any]()
 
-    def process() -> Generator[Any, Any, None]:
+    def process() -> Generator[Any, Any]:
         seen.append("process starts")
         yield kernel.timeout(0)
 
@@ -204,7 +204,7 @@ def test_checking_the_limits_is_progress_even_within_one_instant() -> None:
 def _starts_a_process_late(next_key: Callable[[], int] | None) -> list[str]:
     kernel, seen = Kernel(next_key), list[str]()
 
-    def process() -> Generator[Any, Any, None]:
+    def process() -> Generator[Any, Any]:
         seen.append("process starts")
         yield kernel.timeout(0)
 
@@ -295,7 +295,7 @@ def test_a_task_starts_at_once_and_takes_no_key_for_its_start_or_its_end() -> No
 
     kernel, seen = Kernel(next_key), list[Any]()
 
-    def steps() -> Generator[simpy.Event, Any, None]:
+    def steps() -> Generator[simpy.Event, Any]:
         seen.append(kernel.now)
         yield kernel.wait(5)
         seen.append(kernel.now)
@@ -312,7 +312,7 @@ def test_a_task_is_the_active_process_from_its_first_step() -> None:
     kernel = Kernel()
     active = []
 
-    def steps() -> Generator[simpy.Event, Any, None]:
+    def steps() -> Generator[simpy.Event, Any]:
         active.append(kernel.active_process)
         yield kernel.timeout(0)
 
@@ -329,7 +329,7 @@ def test_a_task_can_be_waited_for() -> None:
         yield kernel.wait(5)
         return "done"
 
-    def outer(task: simpy.Process) -> Generator[simpy.Event, Any, None]:
+    def outer(task: simpy.Process) -> Generator[simpy.Event, Any]:
         for _ in range(2):
             seen.append(((yield task), kernel.now))
 
@@ -343,7 +343,7 @@ def test_a_cancelled_task_cleans_up_at_once_and_does_nothing_more() -> None:
     """To cancel it again, or from within, is harmless."""
     kernel, seen = Kernel(), list[Any]()
 
-    def steps() -> Generator[simpy.Event, Any, None]:
+    def steps() -> Generator[simpy.Event, Any]:
         try:
             yield kernel.wait(5)
             seen.append("never")
@@ -366,7 +366,7 @@ def test_a_cancelled_task_has_ended_and_ignores_the_failure_of_what_it_waited_fo
     awaited.defused = True  # as if another process handled the failure
     seen: list[str] = []
 
-    def wait() -> Generator[simpy.Event, None, None]:
+    def wait() -> Generator[simpy.Event]:
         yield awaited
 
     task = kernel.task(wait())
@@ -383,7 +383,7 @@ def test_a_task_that_fails_ends_the_run() -> None:
     """The run raises the exception of the task."""
     kernel = Kernel()
 
-    def steps() -> Generator[simpy.Event, Any, None]:
+    def steps() -> Generator[simpy.Event, Any]:
         yield kernel.wait(5)
         raise Broken
 

@@ -113,7 +113,7 @@ def _program(make: Callable[[], simpy.Environment], scripts: list[list[Step]]) -
     log: list[tuple[int, int, str]] = []
     processes: list[simpy.Process] = []
 
-    def step(index: int, action: str, value: int) -> Generator[Any, Any, None]:
+    def step(index: int, action: str, value: int) -> Generator[Any, Any]:
         if action == "sleep":
             yield env.timeout(value)
         elif action == "put":
@@ -129,7 +129,7 @@ def _program(make: Callable[[], simpy.Environment], scripts: list[list[Step]]) -
             if victim is not env.active_process and victim.is_alive:
                 victim.interrupt(index)
 
-    def process(index: int, script: list[Step]) -> Generator[Any, Any, None]:
+    def process(index: int, script: list[Step]) -> Generator[Any, Any]:
         for action, value in [("sleep", 0), *script]:
             try:
                 yield from step(index, action, value)

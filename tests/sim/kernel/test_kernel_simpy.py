@@ -24,7 +24,7 @@ def _allow_short_timeouts(monkeypatch: pytest.MonkeyPatch) -> None:
 
 
 def _timeouts(env: simpy.Environment, log: Log) -> None:
-    def ticker(name: str, gap: int) -> Generator[Any, Any, None]:
+    def ticker(name: str, gap: int) -> Generator[Any, Any]:
         for _ in range(4):
             value = yield env.timeout(gap, value=name)
             log.append((int(env.now), value))
@@ -35,7 +35,7 @@ def _timeouts(env: simpy.Environment, log: Log) -> None:
 
 
 def _interrupts(env: simpy.Environment, log: Log) -> None:
-    def sleeper() -> Generator[Any, Any, None]:
+    def sleeper() -> Generator[Any, Any]:
         for _ in range(3):
             try:
                 yield env.timeout(10)
@@ -43,7 +43,7 @@ def _interrupts(env: simpy.Environment, log: Log) -> None:
             except simpy.Interrupt as interrupt:
                 log.append((int(env.now), interrupt.cause))
 
-    def waker(target: simpy.Process) -> Generator[Any, Any, None]:
+    def waker(target: simpy.Process) -> Generator[Any, Any]:
         yield env.timeout(4)
         target.interrupt("early")
         yield env.timeout(10)
@@ -53,7 +53,7 @@ def _interrupts(env: simpy.Environment, log: Log) -> None:
 
 
 def _conditions(env: simpy.Environment, log: Log) -> None:
-    def waiter() -> Generator[Any, Any, None]:
+    def waiter() -> Generator[Any, Any]:
         first, second, third = env.timeout(1, "x"), env.timeout(5, "y"), env.timeout(5, "z")
         found = yield first | second
         log.append((int(env.now), list(found.values())))
@@ -72,13 +72,13 @@ def _resources(env: simpy.Environment, log: Log) -> None:
     machine = simpy.PriorityResource(env, capacity=1)
     tank = simpy.Container(env, capacity=10, init=3)
 
-    def producer() -> Generator[Any, Any, None]:
+    def producer() -> Generator[Any, Any]:
         for item in range(5):
             yield store.put(item)
             log.append((int(env.now), ("put", item)))
             yield env.timeout(1)
 
-    def consumer(name: str) -> Generator[Any, Any, None]:
+    def consumer(name: str) -> Generator[Any, Any]:
         for _ in range(2):
             item = yield store.get()
             with machine.request(priority=-item) as granted:
@@ -88,7 +88,7 @@ def _resources(env: simpy.Environment, log: Log) -> None:
             yield tank.get(2)
             log.append((int(env.now), ("level", tank.level)))
 
-    def filler() -> Generator[Any, Any, None]:
+    def filler() -> Generator[Any, Any]:
         while env.now < 40:
             yield env.timeout(7)
             yield tank.put(2)
@@ -104,11 +104,11 @@ class Broken(Exception):
 
 
 def _failures(env: simpy.Environment, log: Log) -> None:
-    def dies() -> Generator[Any, Any, None]:
+    def dies() -> Generator[Any, Any]:
         yield env.timeout(2)
         raise Broken("two", 2)
 
-    def watches(target: simpy.Process) -> Generator[Any, Any, None]:
+    def watches(target: simpy.Process) -> Generator[Any, Any]:
         try:
             yield target
         except Broken as broken:
@@ -132,7 +132,7 @@ def _chains(env: simpy.Environment, log: Log) -> None:
         yield env.timeout(length)
         return length * 2
 
-    def parent() -> Generator[Any, Any, None]:
+    def parent() -> Generator[Any, Any]:
         for length in (3, 0, 1):
             log.append((int(env.now), (yield env.process(child(length)))))
         done.succeed("done")
