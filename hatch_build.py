@@ -4,8 +4,6 @@ In a checkout these are beside `leadersim`. Installed that way, they would colli
 or `analysis/`. The wheel therefore has the private `leadersim._sim`, and its imports are rewritten to match.
 """
 
-from __future__ import annotations
-
 import ast
 import shutil
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Small synthetic results for examples and tests. They are public as `leadersim.examples`."""
 
-from __future__ import annotations
-
 from analysis.result import Result
 from protocols.api import MS
 from sim.trace.client_stats import Costs, OperationTally

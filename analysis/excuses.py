@@ -4,8 +4,6 @@ They must stay visible. A broken assumption excuses every later violation, even 
 a pause of 1 ms can hide a real bug. A reader who is told how long the pause was can notice that.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 

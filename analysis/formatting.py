@@ -3,8 +3,6 @@
 Durations for scenario files are formatted by `sim.syntax.quantities.write_duration`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping
 from itertools import count
 from typing import Any

@@ -1,7 +1,5 @@
 """Paths as saved results have them. A result is passed on, so it must not show its author's folders."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Collection, Mapping
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Make `python -m leadersim` equivalent to the `leadersim` command."""
 
-from __future__ import annotations
-
 import os
 import sys
 

@@ -26,8 +26,6 @@ Example:
     <class 'leadersim.errors.ScenarioError'>
 """
 
-from __future__ import annotations
-
 from protocols.registry import UnknownProtocol
 from sim.errors import (
     AdapterCrashed,

@@ -1,7 +1,5 @@
 """Make foreign text safe to show. It is escaped where it enters a screen, before colours are added to it."""
 
-from __future__ import annotations
-
 import re
 
 # Control characters, the separators of lines, the controls of the direction of text, and surrogates.

@@ -11,8 +11,6 @@ overrides={'nodes': '7'}
 Worker processes do not know who has called, so a message from inside a run names a key of the scenario.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import contextmanager
 from contextvars import ContextVar

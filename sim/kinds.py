@@ -1,7 +1,5 @@
 """The kinds of event that a run reports to its listeners. Any other name is an error."""
 
-from __future__ import annotations
-
 from difflib import get_close_matches
 
 from protocols.api import NOTES

@@ -1,7 +1,5 @@
 """The interface through which faults, selectors, triggers and workloads access a running simulation."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from typing import Any, Protocol
 

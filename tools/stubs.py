@@ -6,8 +6,6 @@ from it, and extended by the values that only Python can pass. `make fix` runs t
 that the stubs are current.
 """
 
-from __future__ import annotations
-
 import ast
 import json
 import keyword

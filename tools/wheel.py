@@ -5,8 +5,6 @@ unpacked sdist. Both go into new environments that borrow the libraries of this 
 have the same digests as in the checkout, and the examples of all public docstrings must hold.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

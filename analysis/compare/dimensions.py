@@ -1,7 +1,5 @@
 """The ways in which the configurations of a sweep differ, and the words for a set of them."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """Merge the findings of several configurations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 

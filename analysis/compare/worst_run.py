@@ -1,7 +1,5 @@
 """The one run of a comparison that its findings, its page and its commands all point to."""
 
-from __future__ import annotations
-
 from analysis.checks import rank_check, rank_of
 from analysis.summary.summary import Summary
 

@@ -1,7 +1,5 @@
 """Compare the limits that a protocol assumes with the worst values of a run."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

@@ -25,8 +25,6 @@ either leader is served, so an unsafe protocol can have the better availability.
 `outages` divides the downtime into single outages, and finds their causes.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass
 

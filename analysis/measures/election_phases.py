@@ -4,8 +4,6 @@ Ongaro's dissertation (§9.4) measures "from when the old leader crashed until t
 new leader's first heartbeat", which is `announced` here.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left
 from collections import defaultdict
 from collections.abc import Iterator, Sequence

@@ -4,8 +4,6 @@ A fault's own duration does not tell these times. It may hit its targets one aft
 may restart them sooner or keep them down longer, and a process with a corrupt disk never starts again.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from sim.trace.records import Crashed, FaultStarted, Paused, Resumed, Started

@@ -1,7 +1,5 @@
 """Find the intervals in which each node considered itself leader."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass
 

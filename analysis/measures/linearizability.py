@@ -22,8 +22,6 @@ return and the last call of a cluster is its *zone* in Golab, Li and Shah, "Anal
 for fun and profit" (PODC 2011).
 """
 
-from __future__ import annotations
-
 import math
 from collections import defaultdict
 from collections.abc import Hashable, Iterable, Iterator, Sequence

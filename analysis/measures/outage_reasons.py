@@ -1,7 +1,5 @@
 """Why clients are not served in a state of the cluster, and whether the protocol can be blamed for it."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from enum import StrEnum
 

@@ -11,8 +11,6 @@ downtime, and an outage of 25 s must fail that wherever it begins:
     checked as     1 - 25 s / 60 s = 58%, counting 10 s after the end
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import NamedTuple
 

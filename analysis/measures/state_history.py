@@ -1,7 +1,5 @@
 """Replay a trace to find each node's state over time."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from itertools import groupby, pairwise

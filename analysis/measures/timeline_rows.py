@@ -15,8 +15,6 @@ change or the period of the availability begins or ends, and joined where no col
 `analysis/scripts/recompute.py` calculates the three results from these rows.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 from operator import attrgetter

@@ -11,8 +11,6 @@ The metrics time a leader change from the failure of the old leader. Clients can
 Each of these fails `failover_time: < 5s`. A limit on `handover_time` exempts the last one.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator
 from operator import attrgetter

@@ -4,8 +4,6 @@ The words and numbers are those of `analysis.compare.table`. Nothing is squeezed
 wide as its texts, and the figure gets its size last. Lengths are in em unless they end in `_s`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from itertools import chain, groupby

@@ -1,7 +1,5 @@
 """Results against a varied setting: a panel for each result, and in it a line for each protocol."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from functools import partial
 from math import ceil, nan

@@ -1,7 +1,5 @@
 """Horizontal bars with labels that are shown wherever they fit."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 

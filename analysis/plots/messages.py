@@ -1,7 +1,5 @@
 """The plot of the number of messages."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable
 
 from matplotlib.axes import Axes

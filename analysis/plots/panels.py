@@ -1,7 +1,5 @@
 """The panels of a plot against a varied setting: what each shows of the runs, and on which scale."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Sequence
 from functools import partial
 from typing import NamedTuple

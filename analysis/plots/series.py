@@ -1,7 +1,5 @@
 """How the curves of a plot are told apart: a protocol by its colour, and all else by dashes and markers."""
 
-from __future__ import annotations
-
 from collections.abc import Hashable, Iterable, Sequence
 from typing import Any, NamedTuple
 from zlib import crc32

@@ -1,7 +1,5 @@
 """An axis that shows the values of a varied setting."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from itertools import pairwise
 from textwrap import fill

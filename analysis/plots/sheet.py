@@ -1,7 +1,5 @@
 """A figure on which a table is set column by column. Positions are in em from its upper left corner."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from textwrap import wrap
 

@@ -1,7 +1,5 @@
 """The coded findings of `catalogue.yaml`, and how values fill the slots of their sentences."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass
 from enum import StrEnum

@@ -1,7 +1,5 @@
 """`Displayable`: how a result object shows itself in Python and in notebooks."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from analysis.render import html, markdown, terminal

@@ -1,7 +1,5 @@
 """The downtime of an outage in words. The lanes, the events and the tables share them, so that they agree."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import NamedTuple
 

@@ -4,8 +4,6 @@ A fault words its own clause before it acts. If the records show that it did som
 of its targets, they are only said to have been targeted, and each crash and pause gets a clause of its own.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Sequence

@@ -3,8 +3,6 @@
 Titles, the subject of an answer and most cells of tables hold a user's words. They are not searched.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

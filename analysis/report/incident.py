@@ -4,8 +4,6 @@ It begins with the picture and the verdict. Four parts follow in plain words: wh
 what damage was done, and what would have prevented it. All else is folded away, except for warnings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """What the page of a sweep shows of a run that it cannot replay: the rows that were saved."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 
 from analysis.formatting import format_count, format_seconds

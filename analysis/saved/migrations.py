@@ -4,8 +4,6 @@ A name is never used again for another quantity, so a change needs at most a lin
 no chain of versions. tests/repository/test_saved_names.py says when a line is missing.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from typing import Any

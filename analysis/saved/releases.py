@@ -1,7 +1,5 @@
 """The release that saved a result. It only labels the result, since installations from git share one."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from importlib.metadata import PackageNotFoundError, version

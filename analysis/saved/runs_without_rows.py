@@ -4,8 +4,6 @@ That includes every check, metric and finding, and the assumptions. The other ta
 only a screen needs, are measured on the trace by today's rules.
 """
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping, Sequence
 from typing import Any

@@ -1,7 +1,5 @@
 """The keys and values of a saved scenario, which has measured samples in place of their files."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from typing import Any
 from zlib import crc32

@@ -1,7 +1,5 @@
 """The values of the settings that a sweep varies, as numbers in the columns of its tables."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator, Mapping
 from typing import NamedTuple

@@ -1,7 +1,5 @@
 """The phases of each failover, including the time spent waiting for disks."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Sequence
 from operator import attrgetter

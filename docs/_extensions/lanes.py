@@ -4,8 +4,6 @@ tools/documents/diagrams.py says how a page shows a diagram. Inside `<div class=
 `<details>`. The site shows one of them at a time, and the summary labels the button that selects it.
 """
 
-from __future__ import annotations
-
 import re
 from html import escape
 from pathlib import Path

@@ -6,8 +6,6 @@
 - A comment `<!-- playground: TEXT -->` is shown if the site has the playground.
 """
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

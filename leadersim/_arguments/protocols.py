@@ -1,7 +1,5 @@
 """Parses the protocols that a run, a sweep or a comparison is given."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Mapping, Sequence
 from contextlib import suppress

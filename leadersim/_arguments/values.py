@@ -1,7 +1,5 @@
 """Checks the type of an argument, and writes a value from Python as the text of an override."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from typing import Any, NoReturn

@@ -1,7 +1,5 @@
 """Parses `vary`, the settings that a sweep varies."""
 
-from __future__ import annotations
-
 import math
 import re
 from collections.abc import Mapping

@@ -1,7 +1,5 @@
 """The one order that says which of two test cases is simpler. Both shrinkers use it."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from leadersim._cases.editing import Case, walk

@@ -1,7 +1,5 @@
 """The type of a test case, and functions that return edited copies of one."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Decides whether a run with a mitigation is good enough to recommend that mitigation."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 from dataclasses import replace
 

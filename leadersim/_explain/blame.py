@@ -1,7 +1,5 @@
 """Decides whether a failure shows a bug in the protocol."""
 
-from __future__ import annotations
-
 from enum import StrEnum
 
 from analysis.measures.metrics import LIVENESS

@@ -1,7 +1,5 @@
 """Measures what a mitigation costs: slower failovers, more downtime, or a leader that is deposed sooner."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from analysis.formatting import format_duration, format_seconds

@@ -5,8 +5,6 @@ Disabling it must leave all other effects in place, or the class is blamed for t
 longer loses messages still delays them, for example, and a disk that takes no time may still lie.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from contextlib import suppress
 from dataclasses import dataclass

@@ -4,8 +4,6 @@ A trace does not say which of several events of one instant made a node act. A r
 that something arrived, fired or was saved, and never that it was the cause.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator, Mapping
 from statistics import median_low

@@ -1,7 +1,5 @@
 """One line of a causal chain."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from math import inf

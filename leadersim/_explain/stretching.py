@@ -4,8 +4,6 @@ The whole timeline is stretched, and not only the `for` of each fault. Faults th
 overlaps, and those that last until a `heal` or until the end of the run become longer too.
 """
 
-from __future__ import annotations
-
 from contextlib import suppress
 
 from leadersim._cases.editing import Case, put, walk

@@ -1,7 +1,5 @@
 """Finds the incident of a run that a property or a metric stands for."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from operator import attrgetter
 

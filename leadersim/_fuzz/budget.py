@@ -1,7 +1,5 @@
 """The limits of a search, and how its work is counted."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from math import inf
 

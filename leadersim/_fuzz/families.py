@@ -1,7 +1,5 @@
 """The worker's half of a search: runs one family of test cases."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Generator, Iterator
 from contextlib import suppress

@@ -3,8 +3,6 @@
 That search is an add-on, in `leadersim._addons.hosted.fuzz`. Its results are public, so their types are here.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from dataclasses import dataclass, field
 from pathlib import Path

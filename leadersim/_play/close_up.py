@@ -1,7 +1,5 @@
 """What the page shows when an election is magnified: messages, terms and running timers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from analysis.render.lanes.animation import countdowns, merge_records, terms

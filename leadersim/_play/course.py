@@ -4,8 +4,6 @@ A lesson consists of two setups of its example, before and after the student's o
 predicts what the action will do, so nothing that the page shows before it may give the answer away.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import dataclass, field
 from functools import cache

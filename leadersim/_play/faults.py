@@ -1,7 +1,5 @@
 """The faults of a scenario as the page edits them (`FaultSetup` in setup.ts), and as entries of `faults:`."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Replicas that all act as the leader. Only the first lesson needs them, so they are not built in."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -5,8 +5,6 @@ never send a fragment, so it appears in no log. The `Host` header is checked to 
 the fixed `FILES` are served, so no path from a request reaches the file system.
 """
 
-from __future__ import annotations
-
 import hmac
 import re
 import sys

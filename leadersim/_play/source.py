@@ -5,8 +5,6 @@ includes the contents of its data files. A source therefore means the same on ev
 to a file there.
 """
 
-from __future__ import annotations
-
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """The main timeouts of a protocol as the page's inputs have them, and as overrides of the scenario."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the pytest plugin, `fuzz` and sweeps know of the running test. They may not import each other."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from contextvars import ContextVar
 from dataclasses import dataclass, field

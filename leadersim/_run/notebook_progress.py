@@ -4,8 +4,6 @@ A background thread polls the progress and redraws the bar, which does not affec
 notebook nothing is shown and IPython is not imported.
 """
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Applies the rules that a protocol declares for its settings. Every command gets its findings from here."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 from dataclasses import fields
 from typing import Any

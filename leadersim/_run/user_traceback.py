@@ -1,7 +1,5 @@
 """Decide whether an exception was raised in the user's code or is a bug in leadersim."""
 
-from __future__ import annotations
-
 import traceback
 from collections.abc import Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """The message diagram of an execution: a line for each node, an arrow for each message, and what followed."""
 
-from __future__ import annotations
-
 import re
 import textwrap
 from collections import Counter

@@ -4,8 +4,6 @@ A protocol does not declare these names. It may create a timer only when it need
 have no handlers. Such names are looked for in its modules.
 """
 
-from __future__ import annotations
-
 import linecache
 import re
 import sys

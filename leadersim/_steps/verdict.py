@@ -1,7 +1,5 @@
 """Runs an execution, and decides whether it violates a guarantee."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from analysis.measures import linearizability

@@ -1,7 +1,5 @@
 """The rows of a run that an exception ended."""
 
-from __future__ import annotations
-
 import re
 
 from analysis.measures.columns import OUTCOME, Rows

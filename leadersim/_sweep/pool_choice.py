@@ -8,8 +8,6 @@ through `dispatch`; the others use `Pool.map`:
 [1, 2]
 """
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

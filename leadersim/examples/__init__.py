@@ -11,8 +11,6 @@ Example:
     2
 """
 
-from __future__ import annotations
-
 from analysis.examples import nothing_happened, split_brain, three_elections
 
 __all__ = ["nothing_happened", "split_brain", "three_elections"]

@@ -14,8 +14,6 @@ protocol `lock-server` adds releases, notifications and margins that can be set.
     leadersim run 04-lease --protocol leadersim.examples.lease:SPEC
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from leadersim.protocol import (

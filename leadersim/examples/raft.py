@@ -13,8 +13,6 @@ token. The protocol `raft` adds the log, pre-vote and the rest.
     leadersim run 03-raft --protocol leadersim.examples.raft:SPEC
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Literal
 

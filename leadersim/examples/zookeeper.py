@@ -15,8 +15,6 @@ and the connections, and `zookeeper` the recipe that wakes only one client.
     leadersim run 02-zookeeper --protocol leadersim.examples.zookeeper:SPEC
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Literal
 

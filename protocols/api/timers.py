@@ -1,7 +1,5 @@
 """How one `timeout` sets the timers of any protocol, so that protocols can be compared on equal terms."""
 
-from __future__ import annotations
-
 from dataclasses import Field
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Code shared by the classic protocols: ranks, terms, leader tracking, heartbeats and storage."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

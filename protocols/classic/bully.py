@@ -6,8 +6,6 @@ on coordination. The algorithm assumes reliable delivery within a known time, so
 elects its own coordinator.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 

@@ -6,8 +6,6 @@ after either, the election never ends. `fault_tolerant` adds acknowledgements, s
 acknowledge, and starts another round if no leader emerges.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 

@@ -4,8 +4,6 @@ Calling a function with `yield` or `async def` only creates an object. Such a fu
 registered. One that is hidden behind a lambda or a decorator is recognised by what the call returns.
 """
 
-from __future__ import annotations
-
 import inspect
 from functools import partial
 from types import AsyncGeneratorType, CodeType, CoroutineType, GeneratorType

@@ -4,8 +4,6 @@
 because it runs on every server in most runs, and one call fewer per command is measurably faster.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Callable, Hashable
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Quorum arithmetic: pure functions shared by all protocols that count votes or replicas."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Container, Iterable
 
 

@@ -16,8 +16,6 @@ A protocol with `ProtocolSpec.replication` has contenders that
 Connections, timeouts and resynchronisation differ between the products, and belong to their models.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Helpers for the messages with which protocols reject or comment on their settings."""
 
-from __future__ import annotations
-
 
 def seconds(duration_ns: int) -> str:
     """Format a duration in seconds."""

@@ -4,8 +4,6 @@ A lost packet therefore delays a request instead of losing it. A client keeps on
 and opens it when it first needs it. `protocols/common/tcp.py` does the retransmission.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from protocols.api import Handler, Host, NodeId

@@ -1,7 +1,5 @@
 """The settings that lease protocols have in common, with their checks and rules."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import replace
 from typing import Any

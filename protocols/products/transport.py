@@ -1,7 +1,5 @@
 """Lets a product send the messages of a Raft server through a transport of its own, and see its saves."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, cast
 

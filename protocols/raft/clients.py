@@ -1,7 +1,5 @@
 """The requests of clients that a leader has yet to answer (Raft §8)."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from protocols.api import NodeId, Outcome, Request

@@ -1,7 +1,5 @@
 """How an application on top of a Raft server learns of the server's events."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from protocols.api import Entry, Handler, NodeId

@@ -1,7 +1,5 @@
 """What a leader knows about the logs of its followers (Raft Figure 2, volatile state on leaders)."""
 
-from __future__ import annotations
-
 from protocols.api import NodeId
 from protocols.raft.log import Log
 from protocols.raft.messages import AppendEntriesReply

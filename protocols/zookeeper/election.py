@@ -4,8 +4,6 @@ Sources: FastLeaderElection.java, Vote.java. The Java loop over a notification q
 handler, and its `poll` timeout as a timer.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 
 from protocols.api import Host, message

@@ -4,8 +4,6 @@ Source: "Zab: High-performance broadcast for primary-backup systems", Junqueira,
 §IV (f.a, f.e, h_f); ZooKeeper's files acceptedEpoch, currentEpoch, log and snapshot.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Callable, Sequence
 from dataclasses import dataclass, field, replace

@@ -3,8 +3,6 @@
 The names are those of ZooKeeper's packets (Leader.java, Learner.java, zookeeper.jute).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from protocols.api import Entry, message, record

@@ -8,8 +8,6 @@ A leader's epoch is the czxid of its znode, which is higher for later znodes. So
 Solutions, "Leader Election"; Curator, LeaderLatch.java; kazoo, recipe/lock.py and recipe/election.py.
 """
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections import deque
 from collections.abc import Callable, Generator, Iterable, Mapping

@@ -4,8 +4,6 @@ A server answers its clients' reads locally. It forwards writes and syncs to the
 has applied them. Names follow ZooKeeperServer.java, FinalRequestProcessor.java and WatchManager.java.
 """
 
-from __future__ import annotations
-
 from collections import deque
 from collections.abc import Callable
 from dataclasses import dataclass, field

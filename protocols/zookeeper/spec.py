@@ -1,7 +1,5 @@
 """The protocol specifications: the election among ZooKeeper's servers, and elections among its clients."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -8,8 +8,6 @@ Sources: "ZooKeeper: Wait-free coordination for Internet-scale systems", USENIX 
 SessionTrackerImpl.java, ExpiryQueue.java.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import dataclass, replace
 from typing import Any

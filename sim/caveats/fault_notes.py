@@ -1,7 +1,5 @@
 """Notes on faults that have done less than their names suggest."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence, Set
 
 from protocols.api import ProtocolSpec

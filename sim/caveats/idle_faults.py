@@ -4,8 +4,6 @@ One scenario serves all protocols, but a fault that deposes Raft's leader may to
 That must not look as if the lease had withstood it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence, Set
 
 from protocols.api import EmptyStorage

@@ -1,7 +1,5 @@
 """Whether the settings of `network:`, `clocks:`, `disk:` and `nodes:` can do harm as a fault does."""
 
-from __future__ import annotations
-
 from collections.abc import Collection
 
 from sim.accuracy import NOTABLE_DRIFT_PPB

@@ -1,7 +1,5 @@
 """Background processes of the hardware: changing clock drift, NTP corrections and disk stalls."""
 
-from __future__ import annotations
-
 from sim.kernel.kernel import Kernel, Steps
 from sim.nodes.clock import BILLION, Clock
 from sim.nodes.disk import Disk

@@ -1,7 +1,5 @@
 """Sends the commands of the fault `delete_lock` to the servers, and records what they have deleted."""
 
-from __future__ import annotations
-
 from protocols.api import DeleteLock
 from sim.trace.records import BecameLeader, LockDeleted
 from sim.world import World

@@ -1,7 +1,5 @@
 """The recovery bound of a protocol whose lease is a constant in its code, and not one of its settings."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from protocols.api import find_main_timer

@@ -1,7 +1,5 @@
 """Finds the class of a fault: a built-in one by its key, and a user-defined one by its name."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from typing import Any
 

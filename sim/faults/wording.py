@@ -1,7 +1,5 @@
 """English phrases for the selectors and values of faults, as a scenario writes them."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping, Sequence
 
 from sim.syntax.selectors import ROLES

@@ -1,7 +1,5 @@
 """What a protocol assumes, taken over all its roles and properties."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Sequence
 
 from protocols.api import SECOND, Assumptions, ProtocolSpec

@@ -1,7 +1,5 @@
 """Notices the assumptions that a setting or a single event breaks. Both engines use it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container, Iterator, Sequence
 
 from protocols.api import ProtocolSpec

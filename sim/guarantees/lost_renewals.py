@@ -4,8 +4,6 @@ A ZooKeeper server answers a ping at once, and reports it to its leader later. I
 client counts from a later ping than the leader does. No process can know that, so both engines watch for it.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from sim.invariants.registry import Listen

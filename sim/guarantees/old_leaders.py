@@ -1,7 +1,5 @@
 """Tells whether a leader belongs to an old term. The liveness checks of both engines use it."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Container
 
 from protocols.api import Group, ProtocolSpec

@@ -1,7 +1,5 @@
 """The voters that the servers of a cluster use, which decide whether it must recover."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 
 

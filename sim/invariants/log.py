@@ -5,8 +5,6 @@ They apply to any protocol that reports events about a log of terms and commands
 Ousterhout, "In Search of an Understandable Consensus Algorithm", USENIX ATC 2014.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, field
 

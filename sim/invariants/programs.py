@@ -1,7 +1,5 @@
 """The invariant of hosted programs."""
 
-from __future__ import annotations
-
 from sim.invariants.base import Invariant
 
 

@@ -4,8 +4,6 @@ Those in `GENERIC` apply to every protocol; the log invariants among them never 
 log events. Those in `OPT_IN` apply only to protocols that list them among their guarantees (`ProtocolSpec`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 from protocols.api import ProtocolSpec

@@ -1,7 +1,5 @@
 """Opt-in invariants about Zab's transaction order and about client sessions."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Sequence
 from dataclasses import dataclass, field

@@ -6,8 +6,6 @@ refuses most oversized runs within seconds. Records and memory are also checked 
 which catches a run that grows late, or in a way that no count shows.
 """
 
-from __future__ import annotations
-
 import os
 import time  # noqa: TID251  CPU time can abandon a run, but never changes its result
 from collections import deque

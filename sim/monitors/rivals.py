@@ -3,8 +3,6 @@
 `analysis.measures.split_brain` counts only those that would.
 """
 
-from __future__ import annotations
-
 from sim.nodes.node import Node
 from sim.world import World
 

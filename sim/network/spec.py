@@ -1,7 +1,5 @@
 """The configuration of a directed link, as plain data."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from sim.rng.distributions import Constant, Distribution

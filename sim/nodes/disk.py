@@ -4,8 +4,6 @@ A record is durable once an fsync that started after its write has completed. Re
 are batched into the next one, as in real write-ahead logs.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -8,8 +8,6 @@ Sources:
   for a unit with `Restart=always`.
 """
 
-from __future__ import annotations
-
 from protocols.api import MS, SECOND, RestartPolicy
 
 KUBELET_RELIST_NS = SECOND  # the kubelet looks for exited containers this often

@@ -1,7 +1,5 @@
 """Puts the leaderships of a run in order, even if the protocol has no terms, or its terms start again."""
 
-from __future__ import annotations
-
 
 def check_term(term: object) -> None:
     """Raise a TypeError if a protocol leads with a term that is not an integer."""

@@ -4,8 +4,6 @@ People put regions at the top level, into a list of nodes, or into `latency`. No
 from such a guess, since it lacks either the places or the round-trip times, so the error shows an example.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import replace
 

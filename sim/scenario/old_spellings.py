@@ -3,8 +3,6 @@
 They are `schema: 2`, `restart_after` for the `for` of a crash, and `nodes` for a fault's `node`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 
 from sim.faults.registry import FAULTS

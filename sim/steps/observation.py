@@ -1,7 +1,5 @@
 """What a protocol does not declare, but shows when it runs with its default settings and without faults."""
 
-from __future__ import annotations
-
 from collections import Counter, defaultdict
 from collections.abc import Mapping
 from contextlib import suppress

@@ -4,8 +4,6 @@ Errors are ValueErrors that name the file and the line. They quote no cell that 
 scenario can name any file and its errors may appear in a public CI log.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 from collections.abc import Iterable

@@ -5,8 +5,6 @@ the only one. Errors are ValueErrors. They quote no header until the file is kno
 because a scenario can name any file and its errors may appear in a public CI log.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping
 from math import isclose

@@ -1,7 +1,5 @@
 """Points in time. They are written as the duration since the start of the run, or as a time of day."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Mapping
 from typing import Annotated, Literal

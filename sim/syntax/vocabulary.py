@@ -1,7 +1,5 @@
 """What other tools call the keys and words of a scenario. These names get a hint, and are never accepted."""
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Collection

@@ -5,8 +5,6 @@ and the host names of hosted programs all depend on that name, so the user's nam
 happens, and no digest. They replace the default names when the records leave the simulation.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterable, Mapping
 from dataclasses import fields, replace

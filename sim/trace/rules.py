@@ -1,7 +1,5 @@
 """The rules for reading records on which the engine and the analysis must agree."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 from sim.trace.records import FaultEnded, FaultStarted, Record, get_start

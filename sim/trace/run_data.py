@@ -1,7 +1,5 @@
 """The data of a finished run: its records and totals."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from sim.trace.client_stats import Costs, OperationTally

@@ -1,7 +1,5 @@
 """English phrases for the nodes of a record. Faults use them, and so does the analysis."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 LISTED_MAX = 4

@@ -11,8 +11,6 @@ Any folder may be a stranger's checkout, so every function applies the same rule
 The files are assumed not to change between a check and their use.
 """
 
-from __future__ import annotations
-
 import errno
 import os
 import platform

@@ -1,7 +1,5 @@
 """Records when a workload sends a node more than its processor can handle."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 from protocols.api import Reply, Request

@@ -8,8 +8,6 @@ A window may also last longer than it should, since that admits less. If one pha
 a single step of a clock would put requests over the limit for ever after, and so would a slow clock.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Iterable, Iterator
 from math import ceil, inf

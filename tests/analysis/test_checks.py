@@ -1,7 +1,5 @@
 """Pass, fail or inconclusive, rule by rule."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

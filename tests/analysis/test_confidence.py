@@ -1,7 +1,5 @@
 """What many runs say: estimates with limits that can be derived independently, and where there are none."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from statistics import NormalDist

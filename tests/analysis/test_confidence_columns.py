@@ -1,7 +1,5 @@
 """The columns `_low` and `_high` of `Sweep.configurations` are confidence limits, and never a range."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The examples in the docstrings of the analysis do what they say."""
 
-from __future__ import annotations
-
 import doctest
 import re
 from functools import cached_property

@@ -1,7 +1,5 @@
 """Numbers are shown as people read them, and never as something that they are not."""
 
-from __future__ import annotations
-
 import pytest
 
 from analysis.formatting import format_duration, format_value, three_digits

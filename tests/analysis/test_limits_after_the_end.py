@@ -1,7 +1,5 @@
 """A limit counts what follows the scenario's `duration`, and no advice makes it easier to meet."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

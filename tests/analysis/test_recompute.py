@@ -1,7 +1,5 @@
 """The script that users can copy gets the same results from `Result.timeline` as the metrics do."""
 
-from __future__ import annotations
-
 import runpy
 import shutil
 import sys

@@ -1,7 +1,5 @@
 """A caller can give `Result` and `Summary` the replay command as text."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """A run that did not recover says when its trouble began, and how long its last outage had lasted."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

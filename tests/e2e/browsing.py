@@ -1,7 +1,5 @@
 """A page in a browser, with the errors that it logs."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

@@ -3,8 +3,6 @@
 Where it is missing, these tests are skipped, and say what to install; with CI set they fail instead.
 """
 
-from __future__ import annotations
-
 import os
 import shutil
 from collections.abc import Iterator

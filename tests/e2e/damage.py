@@ -1,7 +1,5 @@
 """Damages files: their bytes, their tokens, their structure, and what they mean. One seed makes one file."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Callable, Iterator, Sequence

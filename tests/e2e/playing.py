@@ -1,7 +1,5 @@
 """The server and the page of `leadersim play`, for tests in a browser."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from functools import partial
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Start sweeps as processes, wait for them, and read what they have saved."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """`leadersim run` reports the anomalies of a split brain, and whether they are a bug in the protocol."""
 
-from __future__ import annotations
-
 import json
 import re
 

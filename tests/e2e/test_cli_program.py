@@ -1,7 +1,5 @@
 """The program as a shell sees it: processes, pipes and signals."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

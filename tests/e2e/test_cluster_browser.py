@@ -1,7 +1,5 @@
 """The moving view of the cluster in a real browser: in `play`, in its lessons, and in a report."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from itertools import combinations

@@ -3,8 +3,6 @@
 `FILES=20000 make soak` tries so many. A find is shown with its seed; `FIRST=SEED FILES=1` repeats it.
 """
 
-from __future__ import annotations
-
 import io
 import os
 import re

@@ -1,7 +1,5 @@
 """Dask clusters that gain or lose workers, on the loopback interface."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from concurrent.futures import Future
 from typing import Any

@@ -4,8 +4,6 @@ A test fails if any process starts a program that is not ours, opens a file outs
 installation, or opens one of the traps in the checkout. It knows nothing of how leadersim prevents that.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

@@ -1,7 +1,5 @@
 """A result in real JupyterLab, which hides, restyles and sanitises outputs as no plain page does."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

@@ -1,7 +1,5 @@
 """The notebooks run from top to bottom, what their prose says is true, and their outputs are current."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterator

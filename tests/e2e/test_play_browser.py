@@ -1,7 +1,5 @@
 """`leadersim play` in a real browser: editing faults, accessibility, and untrusted input."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

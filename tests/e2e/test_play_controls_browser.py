@@ -1,7 +1,5 @@
 """The controls of `leadersim play` make valid runs, and the page says what its results are about."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A link of `leadersim play` gives the same run on another server, or says that it cannot."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

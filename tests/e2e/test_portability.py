@@ -3,8 +3,6 @@
 On Linux and macOS that is simulated, in the command and in its workers. On Windows it is so anyway.
 """
 
-from __future__ import annotations
-
 import json
 import sys
 from collections.abc import Callable

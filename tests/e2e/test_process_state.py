@@ -1,7 +1,5 @@
 """A call from Python leaves the caller's process as it found it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`assert leadersim.fuzz(...)` in the tests of a project, whose modules only pytest can find."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """The report in a real browser: headless Chromium, offline."""
 
-from __future__ import annotations
-
 from itertools import combinations
 from pathlib import Path
 from typing import Any

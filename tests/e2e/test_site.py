@@ -1,7 +1,5 @@
 """The documentation builds without warnings, and works from disk without network requests."""
 
-from __future__ import annotations
-
 import os
 import re
 import subprocess

@@ -1,7 +1,5 @@
 """Sweeps as a shell sees them: workers and clients that are killed, directories, and exit codes."""
 
-from __future__ import annotations
-
 import json
 import os
 import signal

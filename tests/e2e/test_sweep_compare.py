@@ -1,7 +1,5 @@
 """The output and the exit codes of `leadersim compare`."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -4,8 +4,6 @@ The tests share one cluster on the loopback interface. Each asks for the workers
 ordered so that few have to be started.
 """
 
-from __future__ import annotations
-
 import json
 import logging
 import os

@@ -3,8 +3,6 @@
 `KILLS=200 make soak` kills so often.
 """
 
-from __future__ import annotations
-
 import os
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Sweeps of a protocol, a workload and a fault that a script defines, as a notebook would."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

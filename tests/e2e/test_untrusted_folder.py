@@ -3,8 +3,6 @@
 These are the special ways to start leadersim. test_hostile_checkout.py covers every command.
 """
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a stranger's folder holds: a scenario, and modules with the names of those that leadersim imports."""
 
-from __future__ import annotations
-
 SCENARIO = """\
 warm_up: 0s
 name: theirs

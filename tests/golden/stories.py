@@ -1,7 +1,5 @@
 """Scenarios that are told as transcripts. Timers are so long that nothing happens but what is ordered."""
 
-from __future__ import annotations
-
 from typing import Any
 
 SLOW = {"name": "raft", "election_timeout": ("10s", "20s"), "heartbeat_interval": "5s"}

@@ -10,8 +10,6 @@
 - The diagrams and the generated pages are checked in tests/tools/test_documents.py.
 """
 
-from __future__ import annotations
-
 import doctest
 import os
 import re

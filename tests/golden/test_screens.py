@@ -3,8 +3,6 @@
 `pytest tests/golden --rewrite` writes them anew; whoever does that explains the difference.
 """
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

@@ -3,8 +3,6 @@
 `pytest tests/golden --rewrite` writes them anew; the commit explains the difference.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

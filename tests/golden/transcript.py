@@ -4,8 +4,6 @@ Times are milliseconds. `n1 > n2` is a message, written when it arrives; what a 
 below it, indented. Entries are `index:term`, or `index:term command`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The arguments of the public functions: one meaning everywhere, and our own errors for wrong ones."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from contextlib import suppress

@@ -1,7 +1,5 @@
 """Scenarios that are built from Python objects, and their way back to YAML and the command line."""
 
-from __future__ import annotations
-
 import inspect
 import pickle
 import re

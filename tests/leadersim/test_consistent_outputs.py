@@ -1,7 +1,5 @@
 """The terminal, notebooks and the report say the same of the same runs."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

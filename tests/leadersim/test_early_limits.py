@@ -1,7 +1,5 @@
 """Input that would take too long is refused before the work begins."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The three short protocols of `leadersim.examples`, and what a user's own protocol may leave out."""
 
-from __future__ import annotations
-
 import ast
 import sys
 from dataclasses import dataclass, replace

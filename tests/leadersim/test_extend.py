@@ -1,7 +1,5 @@
 """Faults and workloads of a user's own: the examples in the documentation, executed as they are printed."""
 
-from __future__ import annotations
-
 import re
 import runpy
 from pathlib import Path

@@ -1,7 +1,5 @@
 """An internal setting can be set, but nothing that a user reads offers it."""
 
-from __future__ import annotations
-
 import ast
 import json
 import re

@@ -1,7 +1,5 @@
 """A new fault or protocol is one class or spec. Summaries, the fuzzer and `explain` need no other change."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import dataclass, replace
 from functools import partial

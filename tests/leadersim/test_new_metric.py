@@ -1,7 +1,5 @@
 """Declaring a metric takes one function, and it is then available everywhere."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

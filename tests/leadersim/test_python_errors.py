@@ -1,7 +1,5 @@
 """In Python, errors are short, and errors and advice name arguments instead of options."""
 
-from __future__ import annotations
-
 import inspect
 import traceback
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Floats, timedeltas, distributions and specs are accepted from Python, and become the text of a scenario."""
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections.abc import Callable, Iterator

@@ -1,7 +1,5 @@
 """Saved sweeps have the summary that was printed, and their reports show it with the worst run."""
 
-from __future__ import annotations
-
 import json
 from html import unescape
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What a notebook shows for the bare name of a part of a result."""
 
-from __future__ import annotations
-
 import leadersim
 from tests.support.synthetic_summaries import failover, ten_seconds
 

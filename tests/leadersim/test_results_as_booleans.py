@@ -1,7 +1,5 @@
 """Every result is true exactly if it passed."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """A split brain that outlasts its run is a lower bound in every output."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A mistake in a variant gets an error, and does not look like a result of the changed rule."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from pathlib import Path
 from typing import Any

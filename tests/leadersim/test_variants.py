@@ -1,7 +1,5 @@
 """A variant changes one rule of Raft, the lease or the ZooKeeper recipe, and works where its parent does."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Without the extra `check`, leadersim works, and the features that need it say how to install it."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from shutil import copy

@@ -4,8 +4,6 @@ The fuzzer's split cases were tuned on T01, T02 and T07. T04 and T05 were writte
 written afterwards, and nothing was tuned on it.
 """
 
-from __future__ import annotations
-
 from protocols.classic.lock_server import LockServerParameters
 from protocols.products.etcd.parameters import EtcdParameters
 from protocols.products.sentinel.sentinel import Sentinel

@@ -5,8 +5,6 @@ tune the fuzzer on them. The exceptions are N02, N05 and N06: the step scheduler
 these, so they no longer measure the fuzzer. `test_held_out.py` shows that each breaks a safety property.
 """
 
-from __future__ import annotations
-
 from protocols.classic.lock_server import LockServer, LockTable
 from protocols.common.client_sessions import KeyValue
 from protocols.products.etcd.election import wait_deletes

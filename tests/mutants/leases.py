@@ -6,8 +6,6 @@ store. L21 needs only one server, and is in `tests/protocols/lease/test_database
 further mutants of the protocol `lease`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 from dataclasses import dataclass, field, replace
 from typing import Any, ClassVar

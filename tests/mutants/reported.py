@@ -1,7 +1,5 @@
 """Mutants modelled on other projects' bugs, and others of their kind. The fuzzer was tuned on them."""
 
-from __future__ import annotations
-
 from leadersim.examples import raft
 from leadersim.variants import ZooKeeperRecipe
 from protocols.raft.server import Raft

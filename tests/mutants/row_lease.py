@@ -4,8 +4,6 @@ Most repeat a defect of the lock server, or a known mistake with Redis locks, in
 The fuzzer was not tuned on them. `test_row_lease.py` has a scenario in which each one causes an anomaly.
 """
 
-from __future__ import annotations
-
 from protocols.lease.base import Contender
 from protocols.lease.lease import Claim, Database, DatabaseRowParameters, Extend, RowContender, Surrender
 from tests.mutants.patching import SourceMutant

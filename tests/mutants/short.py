@@ -1,7 +1,5 @@
 """Classic bugs in the short protocols of `leadersim.examples`, which the search must find."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from math import inf
 from typing import Any

@@ -1,7 +1,5 @@
 """Mutants that do harm only under a rare order of messages, disk writes and crashes."""
 
-from __future__ import annotations
-
 from protocols.raft.server import Raft
 from protocols.zookeeper.server import Follower
 from tests.mutants.patching import SourceMutant

@@ -4,8 +4,6 @@ Some IDs are limitations of an algorithm, and have a scenario or a setting inste
 (`bully-partition`), B02 (`bully-slow-answer`), B04 (`bully-crash`) and B05 (`ring-no-repair`).
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import replace
 from typing import Any

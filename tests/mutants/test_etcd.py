@@ -4,8 +4,6 @@ E04, E05, E07 and E17 are or were the behaviour of etcd; the last three are sett
 without fencing.
 """
 
-from __future__ import annotations
-
 from contextlib import nullcontext
 from typing import Any
 from unittest.mock import Mock, patch

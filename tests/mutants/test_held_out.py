@@ -1,7 +1,5 @@
 """A model-written witness for each held-out mutant: the original is safe in it, and the mutant is not."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

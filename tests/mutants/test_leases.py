@@ -1,7 +1,5 @@
 """Each lease mutant causes an anomaly, and the original protocol causes none in the same scenario."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

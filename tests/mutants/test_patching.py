@@ -1,7 +1,5 @@
 """`SourceMutant` changes one function for a while, and nothing else."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.mutants.coincidences import COINCIDENCES

@@ -3,8 +3,6 @@
 corpus.md lists which of them the fuzzer finds.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

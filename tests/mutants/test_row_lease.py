@@ -3,8 +3,6 @@
 Unless a scenario says otherwise, the lease lasts 30 s and is renewed every 10 s.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

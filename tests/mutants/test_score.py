@@ -1,7 +1,5 @@
 """The score in corpus.md follows from its table."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 from tests.support.paths import ROOT

@@ -5,8 +5,6 @@ a leader. A mutant of the election or of a recipe is exposed by a short scripted
 differently than with the original.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from types import ModuleType

@@ -5,8 +5,6 @@ runs, believes, has served and is connected, by the latest record that says so. 
 make sense; they only have to be told alike.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

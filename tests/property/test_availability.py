@@ -1,7 +1,5 @@
 """Availability is what the clients have, over all protocols and kinds of fault."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

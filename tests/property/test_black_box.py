@@ -3,8 +3,6 @@
 The figures are equal where the oracle can know them. Elsewhere it gives a bound, and the check says why.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from random import Random
 

@@ -1,7 +1,5 @@
 """Moving a fault by a second does not change the distribution of election time, or the result warns."""
 
-from __future__ import annotations
-
 import pytest
 from scipy.stats import ks_2samp
 

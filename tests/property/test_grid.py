@@ -4,8 +4,6 @@ The timeouts are a few seconds, so that a run of 30 s has a fault that outlasts 
 No store checks fencing tokens, so whatever harm a fault can do shows in the verdict.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from itertools import product
 

@@ -1,7 +1,5 @@
 """Metamorphic tests: a change that should not matter moves none of the three results, and no verdict."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from dataclasses import replace

@@ -3,8 +3,6 @@
 Unlike in `test_invariance.py`, every comparison is exact, and uses one seed.
 """
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -7,8 +7,6 @@
 - A longer lease gives a longer one, and more downtime.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator
 from itertools import product
 

@@ -7,8 +7,6 @@
 Each scenario is a function of its protocol and number, so the id of a test is enough to reproduce it.
 """
 
-from __future__ import annotations
-
 from random import Random
 
 import pytest

@@ -5,8 +5,6 @@
 - The terminal, Markdown, HTML and JSON show the same figures.
 """
 
-from __future__ import annotations
-
 import io
 import re
 import shlex

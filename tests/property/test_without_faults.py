@@ -1,7 +1,5 @@
 """Without faults, every protocol that is not marked UNSAFE serves every workload without any damage."""
 
-from __future__ import annotations
-
 from itertools import cycle
 from typing import Any
 

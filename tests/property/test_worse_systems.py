@@ -1,7 +1,5 @@
 """A longer timeout, a longer or permanent fault or a removed safeguard never turns a failure into a pass."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

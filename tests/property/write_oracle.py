@@ -3,8 +3,6 @@
 This module imports nothing from leadersim, so that it cannot share a mistake with the definitions it checks.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import NamedTuple
 

@@ -1,7 +1,5 @@
 """Records are frozen under `python -X dev`, but a hosted program or a Dask worker may not be in that mode."""
 
-from __future__ import annotations
-
 import pickle
 import subprocess
 import sys

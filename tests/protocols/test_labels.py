@@ -1,7 +1,5 @@
 """Every message has a short label in the operations of its system."""
 
-from __future__ import annotations
-
 import ast
 import re
 

@@ -1,7 +1,5 @@
 """What the quorum rules of the protocols answer, and with which reason nobody can be elected."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The tables of the protocols' READMEs name what exists, and Raft's has all its switches."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Finding protocols by name."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from importlib.metadata import EntryPoint

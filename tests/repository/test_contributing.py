@@ -1,7 +1,5 @@
 """The examples of CONTRIBUTING.md work when they are pasted where it says, into a copy of the sources."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from shutil import copytree

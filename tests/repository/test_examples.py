@@ -1,7 +1,5 @@
 """Few examples are shipped, a page links to each, and nothing sends a user to one that is not shipped."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

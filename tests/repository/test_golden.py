@@ -1,7 +1,5 @@
 """The comparer of golden transcripts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

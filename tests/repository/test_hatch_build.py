@@ -1,7 +1,5 @@
 """The wheel's modules import `leadersim._sim` where the checkout's import `sim`."""
 
-from __future__ import annotations
-
 import pytest
 
 from hatch_build import moved_inside

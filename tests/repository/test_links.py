@@ -1,7 +1,5 @@
 """Links lead somewhere in the repository itself, and the pages that map it are complete."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from functools import cache

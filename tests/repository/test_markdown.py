@@ -1,7 +1,5 @@
 """The pages use no syntax that only the site understands, and GitHub hides none of their text."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The tree shows where each piece of code is, and which modules are public."""
 
-from __future__ import annotations
-
 import ast
 import pkgutil
 import re

@@ -1,7 +1,5 @@
 """The repository rules hold everywhere, and each of them can fail."""
 
-from __future__ import annotations
-
 from textwrap import dedent
 
 import pytest

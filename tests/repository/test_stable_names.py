@@ -1,7 +1,5 @@
 """The names that docs/reference/stability.md promises. A name may leave the list only in a major version."""
 
-from __future__ import annotations
-
 import inspect
 import json
 import re

@@ -5,8 +5,6 @@ written, servers forget, links lose, hold and delay messages. What must hold all
 asks nothing of clocks and pauses, only tokens that are used once, and a resource that does not forget.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 from leadersim._fuzz.scenarios.random_faults import log_uniform

@@ -1,7 +1,5 @@
 """Prints the digest of each nth scenario, as JSON: run in processes of its own by test_library.py."""
 
-from __future__ import annotations
-
 import json
 import sys
 

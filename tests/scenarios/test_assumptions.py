@@ -1,7 +1,5 @@
 """Assumptions decide who is blamed, and never what is observed."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

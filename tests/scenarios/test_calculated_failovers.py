@@ -4,8 +4,6 @@ The calculations know the timers and the network, and draw what is random. What 
 races and slow disks, takes less than the tolerance.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from typing import Any

@@ -3,8 +3,6 @@
 Each explanation is tested by removing its supposed cause, which must remove the effect.
 """
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from functools import cache
 

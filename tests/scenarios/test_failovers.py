@@ -3,8 +3,6 @@
 Each expected range has its argument: what the protocol waits for, and for how long.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cache
 from itertools import chain

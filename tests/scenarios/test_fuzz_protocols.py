@@ -1,7 +1,5 @@
 """No shipped protocol violates a guarantee in random test cases within its fault model."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

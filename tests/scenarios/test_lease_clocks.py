@@ -3,8 +3,6 @@
 The holder of a lease of 5 s is partitioned from the lock server; its successor asks every 10 ms.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

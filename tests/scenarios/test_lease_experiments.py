@@ -3,8 +3,6 @@
 Each has a small sample in the default run and a larger one in the soak.
 """
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Callable
 from functools import cache, partial

@@ -1,7 +1,5 @@
 """The lease models answer operators' questions as the real products do."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Under any fault, fencing rejects the writes of a deposed lease holder."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from dataclasses import dataclass

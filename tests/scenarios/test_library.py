@@ -1,7 +1,5 @@
 """Every scenario, shipped or in tests/data, passes, is described, and is the same in every process."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

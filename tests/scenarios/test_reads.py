@@ -1,7 +1,5 @@
 """What the clients of a partitioned leader read, for each read mode."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

@@ -4,8 +4,6 @@ What a missing leader costs (late jobs, refused requests) is not counted here, n
 do to one leader alone.
 """
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The herd recipe: a leader change wakes all clients, and notifications keep a mute leader connected."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 from unittest.mock import patch

@@ -1,7 +1,5 @@
 """Settings with which every workload shows its anomalies within a few seconds."""
 
-from __future__ import annotations
-
 from typing import Any
 
 QUICK: dict[str, dict[str, Any]] = {

@@ -1,7 +1,5 @@
 """A misspelt kind of event is an error. Otherwise its listener would never be called."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

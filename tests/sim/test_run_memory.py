@@ -1,7 +1,5 @@
 """A world goes when its run is over: campaigns are hundreds of thousands of runs in one process."""
 
-from __future__ import annotations
-
 import gc
 
 import pytest

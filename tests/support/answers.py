@@ -1,7 +1,5 @@
 """Reads the findings and the figures of a result, so that tests need not depend on wording or layout."""
 
-from __future__ import annotations
-
 from unicodedata import east_asian_width
 
 from analysis.compare.comparison import Comparison

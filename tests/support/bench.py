@@ -1,7 +1,5 @@
 """`Bench`: a test takes the steps of several processes from Python, while the invariants watch."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Collection
 from dataclasses import dataclass

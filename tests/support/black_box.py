@@ -6,8 +6,6 @@ readiness, and shares no code with the measurements or with the checkers of the 
 the definitions in docs/reference/rules.md, and must stay independent of their implementation.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections import Counter
 from collections.abc import Callable, Iterable, Iterator

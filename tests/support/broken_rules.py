@@ -1,7 +1,5 @@
 """Settings of products that break a rule on a slow network, as files and as scenarios."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from analysis.render import Finding

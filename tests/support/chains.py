@@ -1,7 +1,5 @@
 """The causal chain of a test case."""
 
-from __future__ import annotations
-
 from analysis.measures.facts import Facts
 from leadersim._cases.editing import Case
 from leadersim._explain.chain import causal_chain

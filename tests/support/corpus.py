@@ -1,7 +1,5 @@
 """The verdict that the fuzzer gives to saved counterexamples."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import leadersim

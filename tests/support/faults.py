@@ -1,7 +1,5 @@
 """Helpers for the tests of faults: small worlds that run to a given time and are then inspected."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Two variants of the lock server whose bugs the fuzzer finds quickly."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from protocols.classic import lock_server

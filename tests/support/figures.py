@@ -1,7 +1,5 @@
 """Finds texts in a figure that cannot be read."""
 
-from __future__ import annotations
-
 from io import BytesIO
 from itertools import combinations
 from typing import Any

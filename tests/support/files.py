@@ -1,7 +1,5 @@
 """Write the files that a test needs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from textwrap import dedent
 

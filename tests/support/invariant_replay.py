@@ -4,8 +4,6 @@ The logs that the invariants want to see are rebuilt from the events themselves.
 enough to ask whether a property holds.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Iterable, Sequence
 from typing import Any

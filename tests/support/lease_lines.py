@@ -1,7 +1,5 @@
 """Lines of YAML that several tests add to `short_scenarios.lease_scenario`."""
 
-from __future__ import annotations
-
 IDLE = "workload: {name: external-store, rate: 2/s}"
 BUSY = "workload: {name: external-store, rate: 2/s, work: 490ms}"
 FENCED = "workload: {name: external-store, rate: 2/s, fenced: true}"

@@ -1,7 +1,5 @@
 """Runs one process of a lease protocol by itself. The test plays all other nodes, and moves the clocks."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from protocols.api import NodeId, ProtocolSpec

@@ -1,7 +1,5 @@
 """A watchdog that is quick enough for tests."""
 
-from __future__ import annotations
-
 import signal
 
 import pytest

@@ -1,7 +1,5 @@
 """The Markdown files and notebooks of the repository, parsed as GitHub parses them."""
 
-from __future__ import annotations
-
 import json
 from functools import cache
 from pathlib import Path

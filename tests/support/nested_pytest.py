@@ -1,7 +1,5 @@
 """Run pytest with leadersim's plugin from within a test."""
 
-from __future__ import annotations
-
 import io
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Run the command line in the test's process, which saves the half second that it takes to start."""
 
-from __future__ import annotations
-
 import io
 import sys
 from contextlib import chdir, redirect_stderr, redirect_stdout

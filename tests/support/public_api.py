@@ -3,8 +3,6 @@
 This file imports no other test code, so tools/wheel.py can run it against an installed wheel.
 """
 
-from __future__ import annotations
-
 import doctest
 import inspect
 import sys

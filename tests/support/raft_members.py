@@ -1,7 +1,5 @@
 """Clusters whose members change: what tests of it share."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from protocols.api import ChangeMembers

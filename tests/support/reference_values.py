@@ -1,7 +1,5 @@
 """The scenarios of tests/data/reference_values.yaml, and sweeps of scenarios that are written like them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from statistics import median_low
 from typing import Any

@@ -1,7 +1,5 @@
 """Repository rules about data: nothing depends on the order of a set, and messages are immutable."""
 
-from __future__ import annotations
-
 import ast
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """The scenario files in tests/data/results, and short forms of their results."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

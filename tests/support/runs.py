@@ -3,8 +3,6 @@
 All other keys keep leadersim's defaults. `short_scenarios.py` has scenarios that are written in YAML.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import leadersim

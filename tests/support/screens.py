@@ -3,8 +3,6 @@
 Tests of what an output means use this module, so that only it depends on wording and on the layout of JSON.
 """
 
-from __future__ import annotations
-
 import html
 import io
 import json

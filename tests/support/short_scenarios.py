@@ -1,7 +1,5 @@
 """Scenarios of a few lines of YAML, for tests that vary a fault or an expectation."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

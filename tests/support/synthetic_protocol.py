@@ -1,7 +1,5 @@
 """A protocol whose processes do nothing, so that a test says who leads and what is sent."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from leadersim._run.loading import from_dict

@@ -3,8 +3,6 @@
 Times are small integers: one unit is one nanosecond, and a command must commit within `BOUND`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Results and summaries of synthetic runs of ten seconds."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """Save a trace without the other files of a result."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from pathlib import Path
 

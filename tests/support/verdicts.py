@@ -1,7 +1,5 @@
 """Short forms of what the checks of a run say."""
 
-from __future__ import annotations
-
 from analysis.checks import CheckResult
 from analysis.findings import explain_check
 from analysis.verdict import Verdict

@@ -3,8 +3,6 @@
 All contenders are down, so that the test says what the resource sees, and under which terms.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any

@@ -4,8 +4,6 @@ A test makes a `Probe` act through its host, at a time of its choosing, and read
 `World.fired` what came of it, in true time.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -4,8 +4,6 @@
 `Ensemble` is several real servers on a `Bench`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """One contender whose questions a test answers."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any, cast
 

@@ -4,8 +4,6 @@
 test plays its servers.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """The benchmark of growth must be able to fail. It counts function calls, so this test times nothing."""
 
-from __future__ import annotations
-
 from functools import partial
 
 import pytest

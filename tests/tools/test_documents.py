@@ -1,7 +1,5 @@
 """The generated pages and the diagrams are current. `make fix` renews them, as does `--rewrite`."""
 
-from __future__ import annotations
-
 import inspect
 import re
 from pathlib import Path

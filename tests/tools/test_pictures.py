@@ -1,7 +1,5 @@
 """The pictures of the README show what the simulator gives now. `make -C tools pictures` renews them."""
 
-from __future__ import annotations
-
 import html
 import re
 import shlex

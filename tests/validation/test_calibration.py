@@ -1,7 +1,5 @@
 """A calibration judges by what is accepted, names what is unknown, and can fail."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from math import comb

@@ -1,7 +1,5 @@
 """What is measured of a run, on synthetic records."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any, Literal
 

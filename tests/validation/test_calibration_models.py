@@ -1,7 +1,5 @@
 """Measured fail-overs and their models: set up as the trials were, by mechanism, whatever the settings."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Estimates lie where the truth is, and their intervals hold it as often as they say."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 

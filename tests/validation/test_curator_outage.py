@@ -1,7 +1,5 @@
 """After an outage of its only server, Curator leads again as the real one did."""
 
-from __future__ import annotations
-
 import csv
 from statistics import median
 

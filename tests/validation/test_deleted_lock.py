@@ -1,7 +1,5 @@
 """After a deleted key or znode, the clients do what those of real etcd and ZooKeeper did."""
 
-from __future__ import annotations
-
 import csv
 
 import pytest

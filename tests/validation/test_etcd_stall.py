@@ -1,7 +1,5 @@
 """With a slow or hanging disk, the model does what the measured releases of etcd did."""
 
-from __future__ import annotations
-
 from statistics import mode
 
 import pytest

@@ -1,7 +1,5 @@
 """The catalogue of bugs that leadersim found agrees with its files and its page."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from importlib.util import find_spec

@@ -1,7 +1,5 @@
 """Elections in the models of etcd, Sentinel and ZooKeeper agree with measurements of real processes."""
 
-from __future__ import annotations
-
 from statistics import median
 from typing import Any
 

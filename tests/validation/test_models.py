@@ -1,7 +1,5 @@
 """The models behave like the Go libraries, whose results `make -C validation conformance` has recorded."""
 
-from __future__ import annotations
-
 import pytest
 
 from validation.conformance.combinations import LIBRARIES, Combination, Library

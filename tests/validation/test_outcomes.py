@@ -1,7 +1,5 @@
 """The measures and the statistics of the comparison with the Go libraries."""
 
-from __future__ import annotations
-
 from protocols.api import MS
 from sim.trace.records import BecameLeader, FaultStarted, LostLeadership, Paused, Resumed
 from validation.conformance.combinations import CLIENT_GO, Combination

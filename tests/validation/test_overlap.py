@@ -1,7 +1,5 @@
 """A leader that is cut off overlaps with its successor as it does with real ZooKeeper and etcd."""
 
-from __future__ import annotations
-
 from statistics import mean
 
 import pytest

@@ -1,7 +1,5 @@
 """The demo's trials on real systems support what the accuracy page says, and the models agree with them."""
 
-from __future__ import annotations
-
 import math
 from dataclasses import replace
 from statistics import mean

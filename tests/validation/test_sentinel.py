@@ -1,7 +1,5 @@
 """`redis-sentinel` agrees with real Redis Sentinel, as measured by `measure_sentinel`."""
 
-from __future__ import annotations
-
 import pytest
 
 from validation.calibration import measured

@@ -1,7 +1,5 @@
 """The statements about calibration in the README and the accuracy page follow from the measured data."""
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from pathlib import Path

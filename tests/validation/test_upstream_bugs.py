@@ -1,7 +1,5 @@
 """The recordings in `validation/bugs` show what their page claims. Only the tests of the soak need Go."""
 
-from __future__ import annotations
-
 import shutil
 import signal
 from dataclasses import replace

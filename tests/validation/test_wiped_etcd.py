@@ -1,7 +1,5 @@
 """Members of etcd that restart with an empty disk fare as real ones did; see `measure_etcd_wipe.py`."""
 
-from __future__ import annotations
-
 import csv
 from pathlib import Path
 

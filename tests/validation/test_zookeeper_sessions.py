@@ -1,7 +1,5 @@
 """While its three servers are out for 30 s, ZooKeeper's sessions fare as the real ones did."""
 
-from __future__ import annotations
-
 import pandas as pd
 import pytest
 

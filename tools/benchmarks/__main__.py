@@ -1,7 +1,5 @@
 """Run the benchmarks: `python -m tools.benchmarks [NAME...] [--rounds N] [--json FILE]`."""
 
-from __future__ import annotations
-
 import argparse
 import json
 import platform

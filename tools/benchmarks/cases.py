@@ -1,7 +1,5 @@
 """The benchmarks of runs, sweeps and searches, and the list of all benchmarks."""
 
-from __future__ import annotations
-
 import cProfile
 import gc
 import json

@@ -3,8 +3,6 @@
 This needs a new process, because one that has run other benchmarks would reuse the memory that they freed.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sys

@@ -4,8 +4,6 @@ The count is that of the simulated events, divided by those of one run of the sc
 result is thrown away. The CPU seconds include the start of Python, and are what a user waits for.
 """
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """A saved sweep of ten thousand runs with a million made-up rows, and two ways to read it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

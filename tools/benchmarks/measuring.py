@@ -10,8 +10,6 @@ Each case takes a number of rounds and yields measurements, of which there are t
 If a change costs more on purpose, raise the baseline in its commit.
 """
 
-from __future__ import annotations
-
 import gc
 import resource
 import statistics

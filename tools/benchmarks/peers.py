@@ -4,8 +4,6 @@ There are five nodes and a latency of 1 to 5 ms. On detangle, Raft only elects. 
 log, disks, invariants and a digest. A run fails unless it elects, so that neither side wins by doing less.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import sys

@@ -1,7 +1,5 @@
 """Renews the generated pages and the diagrams. `make fix` runs this."""
 
-from __future__ import annotations
-
 from tools.documents import diagrams, reference
 
 if __name__ == "__main__":

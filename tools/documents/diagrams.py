@@ -9,8 +9,6 @@ scenario is an example, or a file that the page shows. `make fix` draws the imag
 with a player (docs/_extensions/lanes.py).
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from argparse import ArgumentParser

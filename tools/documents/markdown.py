@@ -1,7 +1,5 @@
 """Pieces of Markdown that GitHub and the site show alike."""
 
-from __future__ import annotations
-
 import re
 
 CODE_OR_MARKUP = re.compile(r"(`[^`]*`)|(<(?=[A-Za-z/!?])|[$~]|(?<=\w)\*(?=\w))")

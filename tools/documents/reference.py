@@ -1,7 +1,5 @@
 """The pages of the reference that are written from the code, so that they cannot be out of date."""
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Iterable, Iterator

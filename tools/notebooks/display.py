@@ -1,7 +1,5 @@
 """How the kernel displays results, so that a repository viewer can show them and a test can compare them."""
 
-from __future__ import annotations
-
 import gc
 from collections.abc import Iterator
 from hashlib import blake2b

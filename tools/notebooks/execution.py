@@ -1,7 +1,5 @@
 """Execute a notebook so that the same code always gives the same file."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterable, Iterator
 from contextlib import contextmanager

@@ -1,7 +1,5 @@
 """Writes the README's diagram of a partition, and the animation of fencing."""
 
-from __future__ import annotations
-
 from tools.pictures import accuracy, fencing, partition
 from tools.pictures.svg import FOLDER
 

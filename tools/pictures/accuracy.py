@@ -1,7 +1,5 @@
 """A plot of predicted against measured results, from the tables in validation/real."""
 
-from __future__ import annotations
-
 import io
 
 import matplotlib

@@ -1,7 +1,5 @@
 """An animation of one run in real time: a partition, split brain, and a store that checks fencing tokens."""
 
-from __future__ import annotations
-
 import leadersim
 from analysis.render.lanes import list_fault_occurrences
 from protocols.api import SECOND

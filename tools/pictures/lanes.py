@@ -4,8 +4,6 @@
 neither the store nor rejected writes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The README's diagram: timelines of the demo's two partitions, with a typical run of each protocol."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pandas as pd

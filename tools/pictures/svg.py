@@ -5,8 +5,6 @@ browsers do not know CSS variables, and would draw everything in black, so the c
 Each picture has its own background, in case the page around it is dark.
 """
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Reproduces known bugs of the Go libraries. See validation/upstream-bugs.md."""
 
-from __future__ import annotations
-
 import sys
 
 import click

@@ -1,7 +1,5 @@
 """The known bugs of the Go libraries. To add one, write its scenario and an entry, and run `--record`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from pathlib import Path

@@ -3,8 +3,6 @@
 They come from the catalogues and the recorded results, so this needs no Go.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 

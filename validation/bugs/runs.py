@@ -1,7 +1,5 @@
 """Runs the scenario of a bug with a release or with the model, and stores the results."""
 
-from __future__ import annotations
-
 import json
 import zlib
 from dataclasses import asdict, dataclass

@@ -3,8 +3,6 @@
 The docstring of each symptom is shown on the page.
 """
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from math import inf
 from typing import NamedTuple

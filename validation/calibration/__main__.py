@@ -1,7 +1,5 @@
 """`make -C validation calibrate`: repeat published experiments, and compare the results."""
 
-from __future__ import annotations
-
 import argparse
 import sys
 import textwrap

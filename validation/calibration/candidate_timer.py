@@ -1,7 +1,5 @@
 """The variant of Raft Refloated (OSR 2015), which docs/guides/protocol.md uses as its example."""
 
-from __future__ import annotations
-
 from leadersim.protocol import MS
 from leadersim.variants import RaftServer, variant
 

@@ -5,8 +5,6 @@ by the 99 % margin of error of the measurement if that is larger. 99 % is also t
 other statistical tests.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import replace
 from statistics import median

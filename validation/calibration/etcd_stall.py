@@ -6,8 +6,6 @@ python -m validation.calibration.etcd_stall [RUNS]
 simulated clients that act as its own do.
 """
 
-from __future__ import annotations
-
 import csv
 import sys
 from collections import defaultdict

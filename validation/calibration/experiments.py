@@ -3,8 +3,6 @@
 Published ones stand in published.yaml. `calibrate` runs experiments on all cores and judges each number.
 """
 
-from __future__ import annotations
-
 import json
 import math
 import re

@@ -6,8 +6,6 @@ It needs root, `consul` and `iptables`. Each trial is a new cluster in a network
 has the seconds until an event, and is blank if the event did not occur within `PATIENCE_S`.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import json

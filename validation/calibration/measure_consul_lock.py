@@ -6,8 +6,6 @@ It needs root, `consul` (conda-forge), `iptables`, and Go for `--client vault`. 
 a network namespace of its own: the servers, and two machines that each have a client agent and a contender.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import json

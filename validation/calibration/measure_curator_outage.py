@@ -8,8 +8,6 @@ the seconds from the fault until the server answered again and until a contender
 znode was then still the same.
 """
 
-from __future__ import annotations
-
 import asyncio
 import shutil
 import signal

@@ -9,8 +9,6 @@ after which the leader goes away. A row has the seconds from the deletion until 
 until another started, each empty if that did not happen, and the number of leaders 15 s after the deletion.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import sys

@@ -6,8 +6,6 @@ It needs `etcd` (Debian: etcd-server). Each trial is a new cluster on this machi
 random moment once it has led for a while. The members' own logs say when they campaign and lead.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import random

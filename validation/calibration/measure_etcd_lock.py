@@ -6,8 +6,6 @@ It needs `etcd` and `etcdctl` (Debian: etcd-server, etcd-client). The trials run
 each with its own lock. A holder connects through a proxy, which stops forwarding after a random time.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import sys

@@ -10,8 +10,6 @@ A release that has no package is built from a Go program that calls `etcdmain.Ma
 go.etcd.io/etcd/server/v3.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import json

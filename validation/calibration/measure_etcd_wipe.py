@@ -6,8 +6,6 @@ It needs `etcd` (Debian: etcd-server). Each trial is a new cluster of three, whi
 members keep their flags, apart from `--initial-cluster-state`. One that exits is restarted a few times.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import shutil

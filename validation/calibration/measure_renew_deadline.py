@@ -8,8 +8,6 @@ it leads: its neighbour gets another MAC address. Nothing refuses, nothing is he
 involved. It needs Linux, `unshare`, `ip`, and root or user namespaces. Exit code 1 if two lead at once.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import subprocess

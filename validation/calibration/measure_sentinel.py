@@ -9,8 +9,6 @@ times per second, for as long as that master accepts writes. The servers' logs g
 On a busy machine, run it under `chrt -r 5` and with TMPDIR=/dev/shm, or the trials measure that load.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import random

@@ -6,8 +6,6 @@ It needs `vault` (conda-forge). The servers listen on loopback. A row has the se
 in the servers' logs, and is blank if the event did not occur within `PATIENCE_S`.
 """
 
-from __future__ import annotations
-
 import argparse
 import csv
 import json

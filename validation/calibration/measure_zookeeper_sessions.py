@@ -8,8 +8,6 @@ is "given up" if the client reported it expired during the outage, "expired" if 
 otherwise "kept". `after_s` is the time from the fault until that report, or until the client reconnected.
 """
 
-from __future__ import annotations
-
 import asyncio
 import signal
 import sys

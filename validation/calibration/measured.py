@@ -5,8 +5,6 @@ fitted. Other tables need the same columns. Times are milliseconds from the faul
 same text in a column `event` were caused by one fault, and count once.
 """
 
-from __future__ import annotations
-
 import csv
 import re
 from collections.abc import Iterable, Iterator, Mapping

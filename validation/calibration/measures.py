@@ -3,8 +3,6 @@
 The last word of a name is the unit. A function of what follows faults returns a number for each of them.
 """
 
-from __future__ import annotations
-
 import math
 from bisect import bisect_left
 from collections.abc import Iterable, Sequence

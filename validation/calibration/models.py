@@ -5,8 +5,6 @@ fitted, without the third of the trials that `measured.third` keeps back: for ho
 had been connected when their leader was killed.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass, replace

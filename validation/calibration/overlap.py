@@ -8,8 +8,6 @@ is the overlap, which is negative for a gap. docs/reference/accuracy.md discusse
 `measure_etcd_lock` wrote the tables of old and new sessions, with the arguments 60 900 1200 and 80 5 30.
 """
 
-from __future__ import annotations
-
 import csv
 import sys
 from collections.abc import Mapping

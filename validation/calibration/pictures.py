@@ -1,7 +1,5 @@
 """Plots of a calibration, with the simulated results over the published ones."""
 
-from __future__ import annotations
-
 import math
 import textwrap
 from collections.abc import Sequence

@@ -5,8 +5,6 @@ python -m validation.calibration.sentinel [FILE] [RUNS]
 No parameter of the model was fitted. The experiment `held-out` was compared only when the model was finished.
 """
 
-from __future__ import annotations
-
 import math
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Runs the real Go libraries, renews their tables, and compares the models with them. See README.md."""
 
-from __future__ import annotations
-
 import sys
 
 import click

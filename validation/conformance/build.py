@@ -7,8 +7,6 @@ Every process asks `go build` again, because only Go knows all the inputs, such 
 `go.mod` names in a `replace`. That takes about a second if nothing has changed.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import re

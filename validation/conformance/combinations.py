@@ -4,8 +4,6 @@ Every fault is combined with the default settings, and with settings drawn at ra
 faults scale with the timers. Several last about as long as a timeout, where a model's errors show most.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, field
 from random import Random

@@ -4,8 +4,6 @@ A plausible cause once hid a bug in a model. Each cause therefore comes with an 
 The library's results in the experiment are recorded like any others, and the model must agree with them.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any, NamedTuple

@@ -4,8 +4,6 @@ The measures are computed here from trace records, and not by `analysis`, so tha
 of a metric does not invalidate the tables.
 """
 
-from __future__ import annotations
-
 import csv
 import json
 import zlib

@@ -3,8 +3,6 @@
 It needs no Go, and takes a few minutes.
 """
 
-from __future__ import annotations
-
 import re
 from collections import defaultdict
 from collections.abc import Callable, Iterable, Iterator

@@ -3,8 +3,6 @@
 That needs wasmtime's futures, which only its private C bindings offer. Its version is therefore pinned.
 """
 
-from __future__ import annotations
-
 import ctypes
 import hashlib
 import signal

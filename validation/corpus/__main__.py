@@ -4,8 +4,6 @@ python -m validation.corpus R01 X02 --seed 7                     # print the res
 python -m validation.corpus --write tests/mutants/corpus.md R01  # also update their rows in the table
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 from pathlib import Path

@@ -6,8 +6,6 @@ python -m validation.corpus.alarms --minutes 20                 # turns for 20 m
 The table is written after every turn, so an interruption loses only the current one.
 """
 
-from __future__ import annotations
-
 import argparse
 import re
 import sys

@@ -4,8 +4,6 @@ Mutants that consist of a setting which the protocol rejects are omitted, becaus
 valid settings.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import AbstractContextManager, nullcontext
 from dataclasses import dataclass, replace

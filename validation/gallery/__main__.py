@@ -3,8 +3,6 @@
 `make -C validation gallery` runs them all, in minutes, and writes the table in validation/gallery.md.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from typing import Any

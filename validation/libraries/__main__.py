@@ -1,7 +1,5 @@
 """Builds the adapters of Raft libraries in Go and Rust, and checks what is known of each. It needs both."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """The adapters as protocols. `python -m validation.libraries` compiles them."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """`make -C validation real`: run the demo's scenarios on real systems, and compare with the models."""
 
-from __future__ import annotations
-
 import argparse
 import shutil
 import subprocess

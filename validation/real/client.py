@@ -3,8 +3,6 @@
 Its rules for retrying copy those of sim/workloads/client.py, so they are no evidence for that module.
 """
 
-from __future__ import annotations
-
 import asyncio
 import random
 import struct

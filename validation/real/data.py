@@ -3,8 +3,6 @@
 README.md explains the columns of the tables.
 """
 
-from __future__ import annotations
-
 import csv
 from collections.abc import Mapping, Sequence
 from dataclasses import dataclass

@@ -6,8 +6,6 @@ The loop and its timers copy the model `lease` with a timeout of 4 s. Each line 
 the wall clock, and "joined", "leading" or "following".
 """
 
-from __future__ import annotations
-
 import asyncio
 import os
 import socket

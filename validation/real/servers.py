@@ -1,7 +1,5 @@
 """Starts etcd, ZooKeeper and PostgreSQL on the testbed, with the demo's timeout of 4 s."""
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

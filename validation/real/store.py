@@ -9,8 +9,6 @@ and writes to the store. Contender.java and lease_contender.py both implement it
     application to client    SERIAL done|refused
 """
 
-from __future__ import annotations
-
 import asyncio
 from contextlib import closing, suppress
 

@@ -4,8 +4,6 @@ This restates leadersim's definitions without using its code, so that a mistake 
 All times are seconds of the wall clock.
 """
 
-from __future__ import annotations
-
 import math
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -5,8 +5,6 @@ python -m validation.real.trials SYSTEM TRIALS FOLDER
 `__main__.py` starts this in the private namespaces of `testbed.isolate`.
 """
 
-from __future__ import annotations
-
 import asyncio
 import csv
 import math

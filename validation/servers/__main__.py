@@ -6,8 +6,6 @@ simulator. The programs must be on PATH: Debian has postgresql and etcd-server, 
 kubernetes-server and redis-server=7.4. Give names as arguments to record only those servers.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import shutil

@@ -1,7 +1,5 @@
 """Runs a dialogue: a generator of client calls that yields a label and the answer for each."""
 
-from __future__ import annotations
-
 import json
 from importlib import import_module
 from pathlib import Path

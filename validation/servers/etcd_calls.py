@@ -1,7 +1,5 @@
 """Requests to etcd's JSON gateway: raw ones, including those that Patroni makes, and those of etcd3gw."""
 
-from __future__ import annotations
-
 import json
 import time
 from base64 import b64encode

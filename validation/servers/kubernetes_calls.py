@@ -1,7 +1,5 @@
 """Requests to the Kubernetes API server."""
 
-from __future__ import annotations
-
 import json
 import re
 import ssl

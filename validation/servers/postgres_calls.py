@@ -1,7 +1,5 @@
 """Statements for PostgreSQL, sent with each of its drivers."""
 
-from __future__ import annotations
-
 import asyncio
 import threading
 import time

@@ -1,7 +1,5 @@
 """Leases in the rows of a table, for `postgres_calls`. No answer depends on the date."""
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Iterator
 from contextlib import closing

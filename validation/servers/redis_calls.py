@@ -1,7 +1,5 @@
 """Commands for Redis: the bytes of its replies in both versions of the protocol, and redis-py's lock."""
 
-from __future__ import annotations
-
 import shlex
 import socket
 import time

@@ -5,8 +5,6 @@ each machine, and one for a bridge between them. The bridge drops the packets an
 sender gets no local error and no ICMP message, as in a partition of the simulator.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import platform

@@ -1,7 +1,5 @@
 """The client and server of the timelines. The same code runs on Linux and in the simulator."""
 
-from __future__ import annotations
-
 import errno
 import json
 import os

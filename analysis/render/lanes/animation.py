@@ -5,8 +5,6 @@ The roles of the nodes are those of the lanes. `Animation` in page/src/drawing.t
 are in µs.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from collections.abc import Iterator, Sequence
 from operator import attrgetter

@@ -1,7 +1,5 @@
 """Chooses the messages that a page shows of a run: those of its elections, and those that it animates."""
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Container, Iterator, Mapping, Sequence
 from itertools import islice

@@ -5,8 +5,6 @@ marks an anomaly. `parts` splits each lane into segments, and `build_drawing` re
 `<leader-lanes>`.
 """
 
-from __future__ import annotations
-
 import re
 from collections import Counter
 from collections.abc import Iterator, Mapping, Sequence

@@ -1,7 +1,5 @@
 """The HTML element `<leader-lanes>`, which shows the lanes, the cluster and trace excerpts in a page."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Mapping
 from functools import cache

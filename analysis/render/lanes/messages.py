@@ -1,7 +1,5 @@
 """The messages of a trace excerpt, each with a short label and its cause."""
 
-from __future__ import annotations
-
 from collections import defaultdict, deque
 from collections.abc import Container, Mapping, Sequence
 from operator import attrgetter

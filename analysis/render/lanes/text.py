@@ -1,7 +1,5 @@
 """The timeline of one run as text: a lane per node, with the faults and a time axis above."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
 from dataclasses import dataclass
 from itertools import groupby, pairwise

@@ -1,7 +1,5 @@
 """An election together with what its files leave open: its network, its disks and its clients."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable, Mapping, Sequence
 from dataclasses import dataclass, replace
 from typing import Any

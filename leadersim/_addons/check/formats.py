@@ -1,7 +1,5 @@
 """What programs read: findings as lines, and elections as JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from typing import Any
 

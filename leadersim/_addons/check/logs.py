@@ -1,7 +1,5 @@
 """What `leadersim show` prints about log messages and log files."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from dataclasses import asdict

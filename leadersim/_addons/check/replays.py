@@ -1,7 +1,5 @@
 """The scenarios that `--out` writes. From the user's files they contain only the values of settings."""
 
-from __future__ import annotations
-
 from collections.abc import Collection, Iterator, Mapping
 from hashlib import blake2b
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Requirements on the figures of a configuration, and the search for settings that meet them."""
 
-from __future__ import annotations
-
 import re
 from bisect import bisect_left
 from collections import defaultdict

@@ -4,8 +4,6 @@ A rule reports only what is true of this configuration and can be changed.
 The rules for a product's settings are declared with its protocol, in `ProtocolSpec.rules`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Sequence
 from dataclasses import replace
 from typing import Any

@@ -5,8 +5,6 @@ cache that a CI job restores cannot run code. They contain nothing from the user
 damage, but not forgery: whoever can write the cache decides the figures.
 """
 
-from __future__ import annotations
-
 import json
 import os
 from collections.abc import Iterable

@@ -5,8 +5,6 @@ a model, which would then seem to rule them out. Messages are plain phrases inst
 so the search takes linear time on any input. No part of a log is returned, because it may hold secrets.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Sequence
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Evaluates the functions that a program has passed to `leading`."""
 
-from __future__ import annotations
-
 import datetime
 import inspect
 import time  # noqa: TID251  only for the time zone

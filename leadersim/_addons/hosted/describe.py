@@ -4,8 +4,6 @@ Each write is recognised without knowing the protocol of its connection, so this
 and for choosing where a fault strikes.
 """
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from collections.abc import Iterator

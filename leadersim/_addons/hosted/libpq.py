@@ -5,8 +5,6 @@ Both drivers can leave all waiting to Python. So libpq is connected to a real Un
 with the simulated `select`. Nothing real is ever waited for.
 """
 
-from __future__ import annotations
-
 import functools
 import os
 import select

@@ -4,8 +4,6 @@ An error is a record of `logging` at the level ERROR or above, any record with a
 that is printed. A process records each only once; see `ErrorLogged`.
 """
 
-from __future__ import annotations
-
 import logging
 import re
 import sys

@@ -3,8 +3,6 @@
 The sender waits for such a request until its reply arrives, which decides the availability of the service.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 

@@ -4,8 +4,6 @@ The exception of a task or future is uncaught if nobody retrieves it. That is kn
 destroyed, or else when the process or the run ends.
 """
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import sys

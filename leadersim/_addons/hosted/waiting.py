@@ -1,7 +1,5 @@
 """Finds the lines at which the threads and tasks of a program wait, which explain why it is stuck."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from itertools import takewhile
 from types import FrameType

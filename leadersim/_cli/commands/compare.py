@@ -1,7 +1,5 @@
 """`leadersim compare`: run several protocols under the same faults and seeds."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import click

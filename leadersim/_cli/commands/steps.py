@@ -1,7 +1,5 @@
 """The part of `leadersim run` that replays step files."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Sequence
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What libraries log while they work, printed on stderr."""
 
-from __future__ import annotations
-
 import logging
 import warnings
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """Random faults within the protocol's fault model. Durations scale with its timeouts and failover time."""
 
-from __future__ import annotations
-
 import math
 from collections.abc import Callable
 from dataclasses import dataclass

@@ -10,8 +10,6 @@ These variations found fewer mutants:
 - admin commands in more cases.
 """
 
-from __future__ import annotations
-
 from copy import deepcopy
 
 from leadersim._fuzz.scenarios.probe import EventProfile

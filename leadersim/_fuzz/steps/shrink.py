@@ -7,8 +7,6 @@ class stands in for it (Scott et al., "Minimizing Faulty Executions of Distribut
 The work is counted in events, so the result does not depend on the speed of the machine.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterable, Iterator, Mapping, Sequence
 from dataclasses import asdict, fields, replace
 from functools import partial

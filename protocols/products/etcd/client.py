@@ -7,8 +7,6 @@ Source: `client/v3` (client.go, watch.go, lease.go, retry_interceptor.go), `clie
 (session.go); gRPC (round_robin, connection backoff, keepalive).
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from dataclasses import dataclass
 from typing import Any

@@ -8,8 +8,6 @@ Source: `client/v3/concurrency` (election.go, mutex.go, key.go); etcd documentat
 `etcdctl elect`, `etcdctl lock`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable, Mapping
 
 from protocols.api import MS, Group, Handler, Host, NodeId, Stop, Storage

@@ -5,8 +5,6 @@ member. Source: etcd documentation, "Data model" and "KV API guarantees"; `serve
 `server/etcdserver/apply`.
 """
 
-from __future__ import annotations
-
 from bisect import bisect_left, bisect_right
 from collections.abc import Callable, Iterable, Iterator
 from dataclasses import dataclass

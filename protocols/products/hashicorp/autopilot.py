@@ -9,8 +9,6 @@ Sources: hashicorp/raft-autopilot 0.1.6, `reconcile.go` and `stable_promoter.go`
 `agent/consul/leader.go` and `server.go`; hashicorp/memberlist 0.5.2, `config.go`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import ClassVar
 

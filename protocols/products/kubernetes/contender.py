@@ -1,7 +1,5 @@
 """A contender, which runs client-go's LeaderElector."""
 
-from __future__ import annotations
-
 from protocols.api import (
     SECOND,
     Group,

@@ -1,7 +1,5 @@
 """The Lease, and the messages between a contender and the API server."""
 
-from __future__ import annotations
-
 from protocols.api import (
     SECOND,
     message,

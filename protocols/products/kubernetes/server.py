@@ -1,7 +1,5 @@
 """The API server, which stores the Lease."""
 
-from __future__ import annotations
-
 from protocols.api import (
     DeleteLock,
     Group,

@@ -4,8 +4,6 @@ Source: sentinelRedisInstance and instanceLink in src/sentinel.c of Redis 7.0.15
 All times are nanoseconds of the wall clock.
 """
 
-from __future__ import annotations
-
 from typing import Literal
 
 from protocols.api import SECOND, NodeId

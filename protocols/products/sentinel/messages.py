@@ -1,7 +1,5 @@
 """The commands and replies that sentinels and Redis servers exchange. All travel over TCP."""
 
-from __future__ import annotations
-
 from protocols.api import NodeId, message
 from protocols.common.replication import Position
 

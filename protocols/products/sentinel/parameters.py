@@ -1,7 +1,5 @@
 """The settings of the sentinels and of the Redis servers, with the defaults of Redis 7.0."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """What a Redis master needs of its sentinels, and what a failover needs."""
 
-from __future__ import annotations
-
 from collections.abc import Set
 from dataclasses import dataclass
 

@@ -1,7 +1,5 @@
 """The specification of the protocol `redis-sentinel`."""
 
-from __future__ import annotations
-
 from protocols.api import ProtocolSpec, Role
 from protocols.common.image import Image
 from protocols.products.sentinel.parameters import (

@@ -1,7 +1,5 @@
 """The command `check`, made quick enough for tests."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

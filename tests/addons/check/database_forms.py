@@ -1,7 +1,5 @@
 """Forms of the files of Patroni and Sentinel, with what must be read from each."""
 
-from __future__ import annotations
-
 MEMBER = "scope: a\nrestapi: {listen: ':8008'}\npostgresql: {listen: ':5432', data_dir: /d}\n"
 MONITOR = "sentinel monitor m 10.0.0.1 6379 2\n"
 NO_REDIS_CONF = "[0] [10000] [0]"

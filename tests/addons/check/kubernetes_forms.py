@@ -1,7 +1,5 @@
 """Forms of Kubernetes manifests, with what must be read from each."""
 
-from __future__ import annotations
-
 from tests.addons.check.support import pod
 
 ASKED, STOCK = "kubernetes (1) ? ? ?", "kubernetes (1) (15000) (10000) (2000)"

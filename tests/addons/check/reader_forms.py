@@ -1,7 +1,5 @@
 """Forms of configuration files that occur in public repositories, with what must be read from each."""
 
-from __future__ import annotations
-
 from tests.addons.check.support import CONFIGS
 
 FSYNC = "etcd_disk_wal_fsync_duration_seconds_bucket"

@@ -1,7 +1,5 @@
 """What the tests of `check` share: sample files, manifests, and short forms of what was read."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from pathlib import Path
 from textwrap import dedent

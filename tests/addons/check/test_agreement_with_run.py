@@ -1,7 +1,5 @@
 """`check` and `run` apply the same rules to settings: what one recommends, the other accepts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

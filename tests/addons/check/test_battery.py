@@ -1,7 +1,5 @@
 """The limits of the battery agree with closed forms, hold on fresh seeds, and replay."""
 
-from __future__ import annotations
-
 import math
 from pathlib import Path
 

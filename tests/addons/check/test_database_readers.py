@@ -1,7 +1,5 @@
 """The readers of Patroni and Sentinel. The rules were tried on Patroni 4.1.5 and Redis 7.0.15."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 

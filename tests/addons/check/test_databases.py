@@ -1,7 +1,5 @@
 """`leadersim check` for a primary with replicas: its figures, requirements and replays."""
 
-from __future__ import annotations
-
 import json
 import re
 import sys

@@ -1,7 +1,5 @@
 """The findings of `leadersim check` that need no simulation, and their exit codes."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A timer that a manifest sets, or may set, is read or asked for. A default never replaces it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """How many members an election has."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

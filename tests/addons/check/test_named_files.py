@@ -1,7 +1,5 @@
 """Only the named files are read. A value that another file may override is missing."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

@@ -1,7 +1,5 @@
 """`check` reads a file as its product does, or says that it cannot."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The readers of configuration files: the samples, the forms seen in public files, and bad input."""
 
-from __future__ import annotations
-
 import io
 import re
 import sys

@@ -1,7 +1,5 @@
 """A deployment gets the same answer however it is spread over files and hosts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """`--set`, the options that give missing values, systems without a file, and the known programs."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

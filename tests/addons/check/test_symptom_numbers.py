@@ -3,8 +3,6 @@
 The rules that it quotes in words, such as "twice failover-timeout", are tested in tests/protocols.
 """
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Log messages are recognised, explained, and never repeated."""
 
-from __future__ import annotations
-
 import gzip
 import io
 import json

@@ -1,7 +1,5 @@
 """A service that makes host-dependent calls. It prints their results, which also decide when it leads."""
 
-from __future__ import annotations
-
 import _thread
 import asyncio
 import concurrent.futures

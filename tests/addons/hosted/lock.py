@@ -1,7 +1,5 @@
 """redis-py's lock as many services use it, from asyncio and from threads."""
 
-from __future__ import annotations
-
 import asyncio
 import posix
 import time

@@ -1,7 +1,5 @@
 """Programs on two nodes that look at their machines. What one returns is recorded as its exit."""
 
-from __future__ import annotations
-
 import asyncio
 import concurrent.futures
 import contextlib

@@ -1,7 +1,5 @@
 """Raft's election as an ordinary program with threads, over UDP or TCP, and variants with classic bugs."""
 
-from __future__ import annotations
-
 import json
 import os
 import queue

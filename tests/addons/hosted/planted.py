@@ -1,7 +1,5 @@
 """Small locks on Redis: one that is correct, and variants of it with a planted bug."""
 
-from __future__ import annotations
-
 import logging
 import os
 import socket

@@ -6,8 +6,6 @@ that says "pause me" is paused for longer than its timeouts.
 
 # mypy: disable-error-code="func-returns-value, misc"
 
-from __future__ import annotations
-
 import asyncio
 import atexit
 import concurrent.futures

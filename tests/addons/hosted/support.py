@@ -1,7 +1,5 @@
 """Scenarios for the services in `lock.py` and `planted.py`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 STORE = {"name": "external-store", "rate": "20/s", "work": "10ms"}

@@ -1,7 +1,5 @@
 """Traces and `explain` show what a program sent in its own language."""
 
-from __future__ import annotations
-
 import struct
 
 import pytest

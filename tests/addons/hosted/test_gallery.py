@@ -1,7 +1,5 @@
 """The libraries of the gallery: each run is the same again, in whatever process and after whatever others."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

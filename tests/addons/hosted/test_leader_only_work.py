@@ -1,7 +1,5 @@
 """What `leading` means, calls that overlap, and requests that reach a server late."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

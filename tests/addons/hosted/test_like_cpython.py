@@ -1,7 +1,5 @@
 """Differential tests: each of `programs.PROGRAMS` says the same and ends the same as a real process."""
 
-from __future__ import annotations
-
 import os
 import signal
 import subprocess

@@ -1,7 +1,5 @@
 """Under faults, programs see on simulated sockets what `validation/sockets` recorded on those of Linux."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Faults act on real code as on built-in protocols, and the same seed gives the same run everywhere."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

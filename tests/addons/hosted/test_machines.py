@@ -1,7 +1,5 @@
 """Each node is a machine of its own, with a kernel that outlasts pauses and a disk that outlasts crashes."""
 
-from __future__ import annotations
-
 import errno
 from ast import literal_eval
 from pathlib import Path

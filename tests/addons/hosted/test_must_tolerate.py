@@ -1,7 +1,5 @@
 """Each key of `must_tolerate` makes the violation of a user's program count, as it does that of a model."""
 
-from __future__ import annotations
-
 import time
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Peers that state their terms guarantee one leader in each, and `fuzz` finds the classic bugs."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

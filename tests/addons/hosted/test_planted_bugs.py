@@ -1,7 +1,5 @@
 """`fuzz` finds the bugs of small services that need long faults, and accepts their fixes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Faults at single requests, the check of progress, and what a service guarantees."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any
 

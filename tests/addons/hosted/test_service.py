@@ -1,7 +1,5 @@
 """The options of `service`, and the errors that a misconfigured service gets."""
 
-from __future__ import annotations
-
 import importlib.util
 import venv
 from pathlib import Path

@@ -1,7 +1,5 @@
 """`fuzz` and `explain` run services in the fork server, and count that work against their budgets."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Any

@@ -4,8 +4,6 @@ Its session times out after 10 s. It pings three times in that time, and servers
 sessions every 2 s.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The hashes that replace memory addresses leave all other hashes alone."""
 
-from __future__ import annotations
-
 import time
 from logging import Filter as Mixin  # any plain class that exists before the program starts
 

@@ -1,7 +1,5 @@
 """Each call that depends on the host machine is either simulated deterministically or refused."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 from typing import Any

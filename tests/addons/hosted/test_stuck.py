@@ -1,7 +1,5 @@
 """A program that is stuck is shown with the line at which each of its threads and tasks waits."""
 
-from __future__ import annotations
-
 import asyncio
 import linecache
 import re

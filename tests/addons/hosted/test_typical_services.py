@@ -1,7 +1,5 @@
 """The services in `cases`, which are written as users write them, run and get the right verdict."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 from pathlib import Path

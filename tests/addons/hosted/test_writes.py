@@ -1,7 +1,5 @@
 """A function in `writes` counts once each time that its body runs, and behaves as it does otherwise."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

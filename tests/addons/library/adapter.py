@@ -1,7 +1,5 @@
 """A small Raft with a log and ticks, behind an adapter. Its argument selects a bug or a misbehaviour."""
 
-from __future__ import annotations
-
 import json
 import os
 import random

@@ -1,7 +1,5 @@
 """The protocols of `adapter.py`."""
 
-from __future__ import annotations
-
 import sys
 from dataclasses import dataclass
 from pathlib import Path

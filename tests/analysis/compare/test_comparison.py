@@ -1,7 +1,5 @@
 """Protocols over a range of values: the table, the conclusion, the DataFrame and the plot."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The phases of an election, on synthetic runs in which a leads in term 3 and crashes at 40."""
 
-from __future__ import annotations
-
 import pytest
 
 from analysis.measures.election_phases import Phases

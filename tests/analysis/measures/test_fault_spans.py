@@ -1,7 +1,5 @@
 """When the faults of a run began and ended."""
 
-from __future__ import annotations
-
 from analysis.measures.fault_history import FaultHistory, fault_spans
 from leadersim import run
 from protocols.api import SECOND

@@ -1,7 +1,5 @@
 """A fault that acts in steps is the cause of what each step does, and no other fault is."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import leadersim

@@ -1,7 +1,5 @@
 """Which late requests count as downtime: those of an idle client, and those under steady harm."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """The linearizability check: model-labelled histories, small ones against the definition, and whole runs."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 from dataclasses import dataclass, replace
 from itertools import permutations, product

@@ -1,7 +1,5 @@
 """Every metric of the catalogue, on one small run whose values are derived independently (1 unit = 1 ns)."""
 
-from __future__ import annotations
-
 import pytest
 
 from analysis.measures.metrics import METRICS, Metrics

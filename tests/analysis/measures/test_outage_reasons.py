@@ -1,7 +1,5 @@
 """An outage names what kept clients from being served. Each value follows from the scenario's fault."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

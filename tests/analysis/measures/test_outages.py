@@ -1,7 +1,5 @@
 """Outages on synthetic runs: their weight, their cause, and the recovery bound."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

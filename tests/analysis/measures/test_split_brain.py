@@ -1,7 +1,5 @@
 """Leaderships, split-brain incidents and their causes, on synthetic runs."""
 
-from __future__ import annotations
-
 import pytest
 
 from analysis.measures.leaderships import Leadership, find_leaderships

@@ -1,7 +1,5 @@
 """The states of the nodes that timelines draw."""
 
-from __future__ import annotations
-
 import pytest
 
 from analysis.measures.state_history import state_spans

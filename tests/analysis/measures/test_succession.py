@@ -1,7 +1,5 @@
 """Which elections replace a leader, on synthetic runs in which a leads from 5 on."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """When there was an effective leader, a stale leader or split brain, on synthetic runs."""
 
-from __future__ import annotations
-
 import pytest
 
 from analysis.measures.facts import Facts

@@ -1,7 +1,5 @@
 """A limit is unknown if a fault that no seed moves would fail it at another point between two renewals."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """A limit on election or failover time sees the whole time for which clients waited for a leader."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """The plots of a comparison: curves against a varied setting, and the table with bars."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from io import BytesIO
 from itertools import pairwise

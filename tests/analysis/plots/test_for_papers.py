@@ -1,7 +1,5 @@
 """What a plot needs in order to go into a paper: data coordinates, the user's style, and mathematics."""
 
-from __future__ import annotations
-
 from collections.abc import Iterable
 from io import BytesIO
 from itertools import product

@@ -1,7 +1,5 @@
 """Plots: what is drawn where, and how an empty result looks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from io import BytesIO

@@ -1,7 +1,5 @@
 """The data of the view of the cluster, against what the scenarios of the course prescribe."""
 
-from __future__ import annotations
-
 import json
 from operator import itemgetter
 from typing import Any

@@ -1,7 +1,5 @@
 """The catalogue and the code agree on every key and slot, including those that no other test reaches."""
 
-from __future__ import annotations
-
 import ast
 import re
 from collections import Counter

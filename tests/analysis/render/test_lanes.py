@@ -1,7 +1,5 @@
 """The lanes of synthetic runs: who belongs to whom, what ails a node, and what a fault hit."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """No word of a user becomes markup in Markdown or HTML."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from html.parser import HTMLParser
 

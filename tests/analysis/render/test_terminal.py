@@ -1,7 +1,5 @@
 """Synthetic answers on a terminal and in a pipe."""
 
-from __future__ import annotations
-
 import re
 import shutil
 import subprocess

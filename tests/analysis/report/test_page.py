@@ -1,7 +1,5 @@
 """What a reader of a page sees without opening anything, and which run that is."""
 
-from __future__ import annotations
-
 import re
 from html import unescape
 

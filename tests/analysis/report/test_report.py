@@ -1,7 +1,5 @@
 """The report as text: what is in it, that it is whole, and that nothing in it can act."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Trace files: written whole, read back as they were, and refused with file and line if corrupt."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Reading a summary, or an object that holds one, does not change what it shows after `add`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import cached_property
 

@@ -1,7 +1,5 @@
 """The events say for how long each process was really down or paused, whatever its fault was meant to do."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

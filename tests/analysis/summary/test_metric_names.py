@@ -1,7 +1,5 @@
 """A misspelt metric is an error, or it would look like a problem that no run had."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.synthetic_summaries import summary_of

@@ -1,7 +1,5 @@
 """`availability.p90: ">= X"` requires nine runs in ten to reach X."""
 
-from __future__ import annotations
-
 import leadersim
 from tests.support.short_scenarios import load
 

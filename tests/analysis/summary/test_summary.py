@@ -1,7 +1,5 @@
 """The summary of synthetic runs, and the comparison of several summaries."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

@@ -1,7 +1,5 @@
 """DataFrames: their columns and types, with rows and without; and what it costs not to ask for them."""
 
-from __future__ import annotations
-
 import subprocess
 import sys
 

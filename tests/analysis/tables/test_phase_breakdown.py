@@ -1,7 +1,5 @@
 """The phases of failovers, and what of it was waiting for disks."""
 
-from __future__ import annotations
-
 import pandas as pd
 import pytest
 

@@ -1,7 +1,5 @@
 """An inconclusive run suggests the options that decide it."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from pathlib import Path

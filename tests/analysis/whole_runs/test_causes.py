@@ -1,7 +1,5 @@
 """Which fault is named as the cause of a leader change, an outage or a split brain."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

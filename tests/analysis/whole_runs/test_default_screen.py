@@ -1,7 +1,5 @@
 """What the default screen says about real runs, and what it leaves to `--verbose`."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """The outages, the downtime and the availability of simulated runs."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """When the election time of a simulated run starts, and how long it is."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """When a run meets an entry of `expect:`, when it fails one, and when it cannot decide one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Every headline number of a sweep follows from `Sweep.runs` with one line of pandas."""
 
-from __future__ import annotations
-
 import pandas as pd
 import pytest
 

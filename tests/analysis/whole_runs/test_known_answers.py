@@ -1,7 +1,5 @@
 """Scenarios with overlapping faults or steady harm get the answer that the head of each file derives."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

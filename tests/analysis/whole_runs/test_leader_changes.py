@@ -1,7 +1,5 @@
 """What counts as a leader change in a simulated run, and which changes are planned."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

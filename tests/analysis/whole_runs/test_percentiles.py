@@ -1,7 +1,5 @@
 """Expectations on percentiles: that they are over one value of each run, and when the runs decide them."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """The verdicts and the comparisons of scenarios whose faults occur at random."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """When a cluster counts as recovered, and what a result says if it has not recovered."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -3,8 +3,6 @@
 The table of scenarios and values is tests/data/reference_values.yaml.
 """
 
-from __future__ import annotations
-
 from collections import defaultdict
 from statistics import median_low
 

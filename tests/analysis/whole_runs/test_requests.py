@@ -1,7 +1,5 @@
 """Which requests count in the metrics of writes."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """When a simulated run has split brain, and how that is shown."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

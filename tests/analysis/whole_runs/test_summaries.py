@@ -1,7 +1,5 @@
 """What the summary of simulated runs shows: its expectations, its events and its last line."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

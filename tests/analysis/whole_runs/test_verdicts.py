@@ -1,7 +1,5 @@
 """The verdict of simulated runs is the same in every way to run them, and several seeds combine to one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """A run warns of a risk in its settings even if nothing went wrong in it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

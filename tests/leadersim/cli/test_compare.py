@@ -1,7 +1,5 @@
 """What `leadersim compare` says about the conditions of a scenario, and about unfair comparisons."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The page and the picture that `compare --out` writes."""
 
-from __future__ import annotations
-
 import re
 from base64 import b64decode
 from pathlib import Path

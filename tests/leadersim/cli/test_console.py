@@ -1,7 +1,5 @@
 """Colours, width and symbols follow the flag, the environment and the stream, in this order."""
 
-from __future__ import annotations
-
 import io
 from collections.abc import Mapping
 

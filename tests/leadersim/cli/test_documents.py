@@ -1,7 +1,5 @@
 """`-o` writes a page or Markdown, and never turns the name of a file into a directory."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """Every way in which the command line can end has its exit code and its message, on the right stream."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Every finding of a configuration under `run` appears under compare and pytest."""
 
-from __future__ import annotations
-
 import json
 import xml.etree.ElementTree as ET
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Commands that are interrupted, or cannot write, keep what they have found."""
 
-from __future__ import annotations
-
 import json
 import shlex
 from collections.abc import Callable, Iterator

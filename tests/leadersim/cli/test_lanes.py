@@ -1,7 +1,5 @@
 """Lanes show what each node was, in columns of equal time."""
 
-from __future__ import annotations
-
 import pytest
 
 from analysis.measures.state_history import STATES as NAMES

@@ -1,7 +1,5 @@
 """What the Markdown of `-o` costs, and what it tells about its author."""
 
-from __future__ import annotations
-
 import shlex
 import subprocess
 import sys

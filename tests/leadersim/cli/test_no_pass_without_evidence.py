@@ -1,7 +1,5 @@
 """Removing the evidence does not turn a verdict into PASSED, in any command or in Python."""
 
-from __future__ import annotations
-
 import json
 import os
 import shlex

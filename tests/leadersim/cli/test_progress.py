@@ -1,7 +1,5 @@
 """The progress line appears late, says how far it is, and leaves nothing behind."""
 
-from __future__ import annotations
-
 import io
 from threading import Event
 

@@ -1,7 +1,5 @@
 """`leadersim report`: what it writes, by the ending of the file, and what it refuses."""
 
-from __future__ import annotations
-
 import shlex
 from pathlib import Path
 

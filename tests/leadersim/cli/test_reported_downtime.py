@@ -1,7 +1,5 @@
 """The commands show the downtime and the failover time that a scenario must have."""
 
-from __future__ import annotations
-
 from statistics import median
 
 import pytest

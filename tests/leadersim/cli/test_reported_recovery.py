@@ -1,7 +1,5 @@
 """No command reassures the user about a cluster that has not recovered."""
 
-from __future__ import annotations
-
 import re
 from pathlib import Path
 

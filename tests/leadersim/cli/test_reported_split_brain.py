@@ -1,7 +1,5 @@
 """Every command shows a split brain, and none reports one that did not happen."""
 
-from __future__ import annotations
-
 import re
 from statistics import median
 

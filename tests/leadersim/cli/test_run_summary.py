@@ -1,7 +1,5 @@
 """The report of one run has all that it was run for."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

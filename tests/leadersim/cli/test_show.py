@@ -1,7 +1,5 @@
 """`leadersim show` as text and as JSON, and `run --dry-run`."""
 
-from __future__ import annotations
-
 import json
 import sys
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """Commands and options that a newcomer guesses lead to the right ones."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.support.program import leadersim

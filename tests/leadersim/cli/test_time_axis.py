@@ -1,7 +1,5 @@
 """Above the lanes: when faults struck, and what time it was."""
 
-from __future__ import annotations
-
 import pytest
 
 from analysis.measures.fault_history import fault_spans

@@ -1,7 +1,5 @@
 """What comes from files is data, to terminals, CI logs and tables; damage is said in a line."""
 
-from __future__ import annotations
-
 import json
 import os
 import subprocess

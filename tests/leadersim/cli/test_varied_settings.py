@@ -1,7 +1,5 @@
 """Choosing a timeout: one protocol with several values, and the leaders that each of them loses."""
 
-from __future__ import annotations
-
 import re
 import sys
 from pathlib import Path

@@ -1,7 +1,5 @@
 """A command that is given the wrong kind of file says what it is, and names the right command."""
 
-from __future__ import annotations
-
 import json
 import shutil
 from pathlib import Path

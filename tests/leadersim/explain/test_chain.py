@@ -1,7 +1,5 @@
 """The causal chain tells an incident briefly, truly, and in the operations of the system."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 from functools import partial

@@ -1,7 +1,5 @@
 """`explain` removes each fault in turn, even if the loader would take what remains for a mistake."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

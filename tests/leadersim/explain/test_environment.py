@@ -1,7 +1,5 @@
 """The settings of `clocks:`, `network:` and `disk:` are possible causes, like faults."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

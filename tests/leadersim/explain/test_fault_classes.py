@@ -1,7 +1,5 @@
 """A test case without a fault class has none of it, and keeps all others."""
 
-from __future__ import annotations
-
 from collections import Counter
 from typing import Any
 

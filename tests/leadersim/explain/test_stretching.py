@@ -1,7 +1,5 @@
 """A setting that only outlasts the faults of a scenario is not called a cure."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """Protocols and services that would keep a search busy for ever, or for long."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from typing import Any

@@ -1,7 +1,5 @@
 """A search ends near its time limit and at an endless loop, and says what it has cut short."""
 
-from __future__ import annotations
-
 import inspect
 import json
 from pathlib import Path

@@ -1,7 +1,5 @@
 """What a search in Python saves by itself, and the faults of users."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """The fuzzer starts from scenario files, and keeps its counterexamples between searches."""
 
-from __future__ import annotations
-
 import sys
 from collections.abc import Iterator
 from pathlib import Path

@@ -1,7 +1,5 @@
 """Progress while a minority can send but not hear: checked where promised, and never passed unchecked."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

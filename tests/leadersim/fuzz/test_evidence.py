@@ -1,7 +1,5 @@
 """A pass states only what its test cases have shown, and a diagram keeps the cause of a failure."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

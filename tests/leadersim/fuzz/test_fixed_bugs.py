@@ -1,7 +1,5 @@
 """A saved counterexample fails until its bug is fixed and then passes, alone and as a part of a corpus."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The fuzzer finds a bug in a protocol that it was not tuned on, and shrinks the counterexample."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Container
 from dataclasses import replace

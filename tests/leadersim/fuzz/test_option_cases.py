@@ -1,7 +1,5 @@
 """The test cases that try each flag, each choice and the smallest cluster once, without faults."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, replace
 

@@ -1,7 +1,5 @@
 """The test cases that look for a recovery time without a bound, and the time that a pass states."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import pytest

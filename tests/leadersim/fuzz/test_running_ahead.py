@@ -1,7 +1,5 @@
 """Workers run test cases ahead of the search, which must not change its result."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

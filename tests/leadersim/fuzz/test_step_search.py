@@ -1,7 +1,5 @@
 """Step search: its test cases can be replayed, and its counterexamples are short."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import replace
 from math import inf

@@ -1,7 +1,5 @@
 """Protocols that declare less than the examples do get neither a false alarm nor an empty pass."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """What each lesson claims is true, also under another seed and after its faults were moved."""
 
-from __future__ import annotations
-
 import json
 import re
 from dataclasses import dataclass

@@ -1,7 +1,5 @@
 """A link has the whole scenario that its page started from, and is not trusted."""
 
-from __future__ import annotations
-
 import json
 import zlib
 from base64 import urlsafe_b64encode

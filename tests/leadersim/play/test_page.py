@@ -1,7 +1,5 @@
 """The bundles are current and small, have their licence, and use colours that all can tell apart."""
 
-from __future__ import annotations
-
 import re
 from hashlib import sha256
 from itertools import pairwise

@@ -1,7 +1,5 @@
 """What a page may ask of this machine: runs of the scenario that `leadersim play` was given."""
 
-from __future__ import annotations
-
 import json
 import multiprocessing
 import socket

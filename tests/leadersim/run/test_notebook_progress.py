@@ -1,7 +1,5 @@
 """The progress bar of notebooks: drawn there, and nowhere else."""
 
-from __future__ import annotations
-
 import sys
 from threading import Event
 from types import SimpleNamespace

@@ -1,7 +1,5 @@
 """A replay command names a shipped example, and not the place where it is installed."""
 
-from __future__ import annotations
-
 import pytest
 
 from leadersim._run.replay_command import shortest

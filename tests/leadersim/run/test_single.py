@@ -1,7 +1,5 @@
 """One scenario, one seed, one result: the door that notebooks and tests use."""
 
-from __future__ import annotations
-
 import pytest
 
 from leadersim import run, verify_determinism

@@ -1,7 +1,5 @@
 """Step files: their verdicts, their mistakes, and `leadersim run`."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

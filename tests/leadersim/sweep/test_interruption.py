@@ -1,7 +1,5 @@
 """The exception that ends a sweep early has the runs that were collected."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from contextlib import closing
 from dataclasses import replace

@@ -1,7 +1,5 @@
 """Protocols under labels, and varied values as numbers."""
 
-from __future__ import annotations
-
 import json
 from dataclasses import replace
 from pathlib import Path

@@ -1,7 +1,5 @@
 """The arguments of a call decide whether the user's code runs from memory or from its saved files."""
 
-from __future__ import annotations
-
 import importlib
 import os
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """`Pool.map` in worker processes, and the user's code that workers need."""
 
-from __future__ import annotations
-
 import operator
 import os
 import signal

@@ -1,7 +1,5 @@
 """The names of a sweep's columns, the replay of a row, and a sweep that is saved after it has run."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """`vary` takes computed values, labelled values and lists of points."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The Bully algorithm, sentence by sentence (Garcia-Molina 1982; Coulouris et al.)."""
 
-from __future__ import annotations
-
 from protocols.api import MS
 from protocols.classic.bully import SPEC, BullyParameters, Outdated, check
 from sim.trace.records import BecameLeader, Campaigned

@@ -4,8 +4,6 @@ Sources: Gray and Cheriton, "Leases", SOSP 1989; Kleppmann, "How to do distribut
 "The Chubby lock service", OSDI 2006, §2.4; client-go, ReleaseOnCancel.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

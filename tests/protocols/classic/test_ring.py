@@ -1,7 +1,5 @@
 """Chang and Roberts, "An Improved Algorithm for Decentralized Extrema-Finding", CACM 22(5), 1979."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 from itertools import permutations
 

@@ -1,7 +1,5 @@
 """The key-value state machine and its sessions."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Quorum arithmetic against second versions that are slow and obvious."""
 
-from __future__ import annotations
-
 from itertools import combinations, product
 
 import pytest

@@ -1,7 +1,5 @@
 """The methods that `Host.random` shares with `random.Random`."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Callable
 from math import factorial

@@ -1,7 +1,5 @@
 """Generator scripts: sleeping, calling, and telling late replies from others."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

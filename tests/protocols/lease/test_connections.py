@@ -1,7 +1,5 @@
 """How the lease protocols use TCP connections. `tests/protocols/common/test_tcp.py` tests TCP itself."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import SECOND, Stop

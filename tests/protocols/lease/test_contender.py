@@ -3,8 +3,6 @@
 Source: Gray and Cheriton, "Leases", SOSP 1989.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

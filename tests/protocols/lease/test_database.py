@@ -4,8 +4,6 @@ Source: PostgreSQL documentation, "Transaction Isolation" (13.2.1 Read Committed
 (9.9.5 Current Date/Time).
 """
 
-from __future__ import annotations
-
 from typing import Any
 from unittest.mock import patch
 

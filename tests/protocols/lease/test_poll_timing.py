@@ -1,7 +1,5 @@
 """A standby's polls are independent of the first leader's renewals."""
 
-from __future__ import annotations
-
 from statistics import mean
 
 import pytest

@@ -3,8 +3,6 @@
 Source: kubernetes/client-go, tools/leaderelection/leaderelection.go (the code and its comments).
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Connections that count as dead: PySyncObj 0.3.17, `TcpConnection.send` looks how old the last read is."""
 
-from __future__ import annotations
-
 from protocols.api import MS
 from protocols.products.pysyncobj import SPEC
 from protocols.raft.messages import RequestVote

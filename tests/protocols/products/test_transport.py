@@ -1,7 +1,5 @@
 """The cluster products use TCP in every scenario, so a later fault cannot change what happens before it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """The log and the storage of Raft, against a second version that is a dict."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.raft.log import Appended, HardState, Log, RaftStorage, SnapshotTaken, Truncated

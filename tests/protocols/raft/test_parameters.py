@@ -1,7 +1,5 @@
 """What a scenario can set of Raft, what its specification says, and the sizes of its messages."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What the paper leaves open, and this server decides."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

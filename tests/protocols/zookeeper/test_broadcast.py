@@ -3,8 +3,6 @@
 Sources: Zab §IV, phase 3; Leader.propose, Leader.tryToCommit, Leader.processSync, Follower.processPacket.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import Entry, Request

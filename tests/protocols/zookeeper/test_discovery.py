@@ -3,8 +3,6 @@
 Sources: Zab §IV, phase 1; Leader.getEpochToPropose, Leader.waitForEpochAck, Learner.registerWithLeader.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

@@ -3,8 +3,6 @@
 Sources: FastLeaderElection.java and Vote.java. The server under test is number 2, with zxid 10 in epoch 5.
 """
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

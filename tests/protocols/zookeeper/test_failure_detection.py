@@ -4,8 +4,6 @@ Sources: Leader.lead, LearnerHandler.run, LearnerHandler.synced, Learner.connect
 tick. The clock stands still unless a test moves it, which keeps the socket timeouts out of the other tests.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from leadersim import run

@@ -1,7 +1,5 @@
 """A server's log, epochs and data tree, and what of them survives a restart."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.testing import Noted, RecordingHost, Saved

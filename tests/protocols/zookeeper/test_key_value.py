@@ -1,7 +1,5 @@
 """The key-value commands with which workloads use `zookeeper-ensemble` as a replicated log."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 from protocols.api import Reply, Request

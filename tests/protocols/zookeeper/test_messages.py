@@ -1,7 +1,5 @@
 """Transaction IDs, the kinds of watches, and the labels of messages in diagrams."""
 
-from __future__ import annotations
-
 from protocols.zookeeper.messages import (
     Answer,
     Connect,

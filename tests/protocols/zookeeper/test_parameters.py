@@ -1,7 +1,5 @@
 """What follows from ZooKeeper's settings: errors, warnings, derived timers and guarantees."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """How servers execute reads, writes and syncs (ATC §2.3 and §4.4), and an operator's deletion of a lock."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import DeleteLock

@@ -1,7 +1,5 @@
 """How servers open, renew, move and expire sessions (ZooKeeperServer.java, SessionTrackerImpl.java)."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 
 import pytest

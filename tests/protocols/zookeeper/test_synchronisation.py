@@ -3,8 +3,6 @@
 Sources: Zab §IV, phase 2; LearnerHandler.syncFollower, Leader.lead, Learner.syncWithLeader.
 """
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.testing import LedNow, Saved, Sent

@@ -1,7 +1,5 @@
 """Znodes and sessions in the replicated state (DataTree.java; ATC §2.2), and the timing of session expiry."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import Request

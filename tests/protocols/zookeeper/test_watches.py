@@ -1,7 +1,5 @@
 """How servers set, fire and restore watches (ATC §2.2 and §2.3; WatchManager.java, DataTree.setWatches)."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.zookeeper.messages import Call, SetWatches, WatchedEvent

@@ -1,7 +1,5 @@
 """One fault has the same meaning under every protocol, or the run says that it had no effect."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

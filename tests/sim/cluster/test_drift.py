@@ -1,7 +1,5 @@
 """Clock behaviour without faults: drift, wandering rates, and NTP."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A run watches every fault, and does not end in the middle of a failover, unless its end is explicit."""
 
-from __future__ import annotations
-
 import math
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What is on the disks when a run begins."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

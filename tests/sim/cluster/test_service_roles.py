@@ -1,7 +1,5 @@
 """Contenders that elect through servers: two roles, two leaderships, and what counts as service."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, replace
 from typing import Any

@@ -1,7 +1,5 @@
 """A warm-up moves the time 0 of a run, and changes nothing that happens in it."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """One number for `clocks.drift` slows each leader's clock, and speeds up those that can replace it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

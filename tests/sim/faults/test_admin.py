@@ -1,7 +1,5 @@
 """Admin commands in a scenario: stop, transfer and members."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

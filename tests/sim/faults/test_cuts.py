@@ -1,7 +1,5 @@
 """Every shape of partition cuts exactly the links that it specifies."""
 
-from __future__ import annotations
-
 from itertools import permutations
 
 import pytest

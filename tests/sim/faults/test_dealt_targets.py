@@ -1,7 +1,5 @@
 """A fault that occurs once and draws a single node hits the leader in an exact share of the seeds."""
 
-from __future__ import annotations
-
 import pytest
 
 from sim.trace.records import BecameLeader, FaultStarted

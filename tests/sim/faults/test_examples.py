@@ -1,7 +1,5 @@
 """The examples that `leadersim show` and the reference print for the built-in faults."""
 
-from __future__ import annotations
-
 import pytest
 
 from leadersim._run.loading import loads

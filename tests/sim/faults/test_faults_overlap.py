@@ -1,7 +1,5 @@
 """Once overlapping faults have all ended, the world is as it was before the first."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The faults `latency`, `loss` and `drift` act where they should, combine, and end."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Faults that degrade one class of message, or are triggered by its arrival."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Faults come when they should: by time, period, random rate or trigger."""
 
-from __future__ import annotations
-
 from itertools import pairwise
 from typing import Any
 

@@ -1,7 +1,5 @@
 """What faults do to links, and that it is undone: every shape of cut, flapping, degradation, heal."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

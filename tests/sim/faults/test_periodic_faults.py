@@ -1,7 +1,5 @@
 """A fault with `every` starts at `at`, and waits for a leader."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """What faults do to processes, and that it is undone: crash, restart, pause, slow, and several at once."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """How faults of a process differ from faults of its machine, as the peers of its connections see them."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Faults of a machine hit all nodes that `machines:` places on it, and faults of a process do not."""
 
-from __future__ import annotations
-
 import json
 from itertools import permutations
 from pathlib import Path

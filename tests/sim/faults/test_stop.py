@@ -1,7 +1,5 @@
 """`stop` in every registered protocol: it either hands over, or the user is told that it does not."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

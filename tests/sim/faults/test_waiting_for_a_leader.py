@@ -1,7 +1,5 @@
 """A fault that targets the leader waits until there is one."""
 
-from __future__ import annotations
-
 import pytest
 
 from sim.trace.records import FaultStarted, ReadyToServe

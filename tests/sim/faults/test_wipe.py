@@ -1,7 +1,5 @@
 """A node restarts with an empty disk: what is lost, how each product rejoins, and who is blamed."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

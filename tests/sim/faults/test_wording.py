@@ -1,7 +1,5 @@
 """Each fault has a name that can stand alone, and each of its occurrences a complete clause."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

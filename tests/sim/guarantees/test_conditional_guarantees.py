@@ -1,7 +1,5 @@
 """The limits of guarantees, as found by fuzzing. A failure beyond them is not a bug."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -3,8 +3,6 @@
 The bounds are those of a lock server whose clients tolerate clocks that are 1% off, and pauses of 200 ms.
 """
 
-from __future__ import annotations
-
 import doctest
 from dataclasses import replace
 from typing import Any

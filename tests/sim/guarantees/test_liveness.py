@@ -1,7 +1,5 @@
 """The second phase of a run, in which everything is healed and must work, and the ends of a run."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from typing import Any
 

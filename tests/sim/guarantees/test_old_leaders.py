@@ -1,7 +1,5 @@
 """The liveness phase does not accept a leader of an old term, unless the protocol may return to that term."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -4,8 +4,6 @@ The toy is Raft without messages: what a server learns it learns at once, but on
 schedule says so, so that servers lag, crash, restart and follow different leaders meanwhile.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass, field
 

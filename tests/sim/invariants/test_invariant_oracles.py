@@ -1,7 +1,5 @@
 """Log Matching and State Machine Safety agree with brute force on small random histories."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given, settings
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """Each leadership invariant fires on histories that violate it, and not on legal ones that look similar."""
 
-from __future__ import annotations
-
 import pytest
 
 from sim.invariants.base import RETAINED_MAX, Invariant

@@ -1,7 +1,5 @@
 """Each log invariant fires on histories that violate it, and not on legal ones that look similar."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import Entry

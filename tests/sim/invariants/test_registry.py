@@ -1,7 +1,5 @@
 """Which invariants apply to a protocol, and how they are attached to a run."""
 
-from __future__ import annotations
-
 from collections import defaultdict
 from dataclasses import dataclass, replace
 from typing import cast

@@ -1,7 +1,5 @@
 """The invariants about Zab and sessions fire on invalid histories, and not on valid ones."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

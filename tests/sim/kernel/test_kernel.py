@@ -1,7 +1,5 @@
 """What the kernel adds to SimPy: integer times, plain calls, seeded ties, limits and tasks."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from itertools import count
 from typing import Any

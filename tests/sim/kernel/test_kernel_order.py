@@ -1,7 +1,5 @@
 """The kernel's queue against a sorted list."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from itertools import count
 from typing import Any

@@ -1,7 +1,5 @@
 """Ordinary SimPy programs on the kernel: everything that they do on SimPy's own environment."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Generator
 from typing import Any
 

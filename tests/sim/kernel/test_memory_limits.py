@@ -1,7 +1,5 @@
 """A small file cannot make leadersim take all memory: it is expanded lazily, or refused in one line."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Excessive workloads are refused at load time where possible, and otherwise early in the run."""
 
-from __future__ import annotations
-
 import re
 from typing import Any
 

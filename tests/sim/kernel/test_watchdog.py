@@ -1,7 +1,5 @@
 """The watchdog names the head of an endless loop, and leaves everything else alone."""
 
-from __future__ import annotations
-
 import inspect
 import signal
 import sys

@@ -1,7 +1,5 @@
 """Nodes in the same situation share their answers, which must be those that each would get by itself."""
 
-from __future__ import annotations
-
 from dataclasses import asdict
 from itertools import permutations
 from random import Random

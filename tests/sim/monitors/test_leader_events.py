@@ -1,7 +1,5 @@
 """A protocol's events are translated into the trace events that the analysis needs."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from functools import partial
 from typing import Any

@@ -1,7 +1,5 @@
 """Membership changes: the trace event, the quorums, and commitment by the new majorities."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from protocols.api import Entry

@@ -1,7 +1,5 @@
 """Links under random cuts and degradations agree with a simple reference model."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """What faults do to links: cuts that drop or hold, and degradations; how they nest and end."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

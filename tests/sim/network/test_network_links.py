@@ -1,7 +1,5 @@
 """One link: latency, loss, duplication, reordering, order and bandwidth."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 from statistics import correlation

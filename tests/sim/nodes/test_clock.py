@@ -1,7 +1,5 @@
 """Local clocks, and the timers that run on them: exact integers throughout."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Timers on clocks of any behaviour, against the exact integral of the rate."""
 
-from __future__ import annotations
-
 from fractions import Fraction
 
 from hypothesis import given

@@ -1,7 +1,5 @@
 """Code whose body would never run is invalid input in both engines, and gets no verdict."""
 
-from __future__ import annotations
-
 from collections.abc import Callable, Iterator
 from dataclasses import dataclass, replace
 from functools import partial, wraps

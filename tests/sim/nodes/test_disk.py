@@ -1,7 +1,5 @@
 """The disk: what is durable when, what a crash leaves, and its faults."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

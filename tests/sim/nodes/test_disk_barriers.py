@@ -1,7 +1,5 @@
 """The disk and the outbox under any history, against what durability means."""
 
-from __future__ import annotations
-
 import pytest
 from hypothesis import given
 from hypothesis import strategies as st

@@ -1,7 +1,5 @@
 """The outbox: one FIFO per process, in which a save is a barrier (see `protocols.api.host`)."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

@@ -1,7 +1,5 @@
 """A process emits trace events with one call, or with a function prepared for a frequent kind."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The life of a node: crash, restart, pause, refusal, slow service."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

@@ -1,7 +1,5 @@
 """A node that is paused or slow: what waits, what is late, and in which order it is served."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

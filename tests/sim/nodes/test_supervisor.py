@@ -1,7 +1,5 @@
 """A process that exits by itself, and its restart by a kubelet, by systemd or after a fixed delay."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The order of the leaderships after state was lost."""
 
-from __future__ import annotations
-
 from sim.nodes.terms import Terms
 
 

@@ -1,7 +1,5 @@
 """From words to draws: each distribution against scipy, and draws that every machine repeats."""
 
-from __future__ import annotations
-
 from bisect import bisect_right
 from hashlib import blake2b
 from itertools import pairwise

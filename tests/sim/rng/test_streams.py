@@ -1,7 +1,5 @@
 """Streams of random numbers: SplitMix64, counted, and independent by name."""
 
-from __future__ import annotations
-
 from collections import Counter
 
 import numpy as np

@@ -1,7 +1,5 @@
 """Validate the text of a scenario against the JSON Schema, as an editor would."""
 
-from __future__ import annotations
-
 from functools import cache
 from importlib import import_module
 from typing import Any

@@ -1,7 +1,5 @@
 """A small scenario to which tests add faults, and the errors that these cause."""
 
-from __future__ import annotations
-
 import pytest
 
 from leadersim._run.loading import loads

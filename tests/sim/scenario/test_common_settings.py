@@ -1,7 +1,5 @@
 """`timeout`, `nodes`, `latency` and `drift` mean the same for every protocol."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """Faults: one timing, one action, targets that exist, nothing that contradicts anything else."""
 
-from __future__ import annotations
-
 from operator import attrgetter
 from typing import Any
 

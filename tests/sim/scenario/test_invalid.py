@@ -1,7 +1,5 @@
 """Scenarios that make no sense are refused, with what is wrong and where."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Faults that make no sense are refused, with what is wrong and where."""
 
-from __future__ import annotations
-
 import pytest
 
 from leadersim._run.loading import loads

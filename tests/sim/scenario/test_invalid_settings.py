@@ -1,7 +1,5 @@
 """`unsafe: true` allows dangerous settings, but never ones that cannot be simulated."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, fields, replace
 
 import pytest

@@ -1,7 +1,5 @@
 """The JSON Schema for editors: generated, shipped, and never stricter than the loader."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

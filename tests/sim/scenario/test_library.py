@@ -1,7 +1,5 @@
 """Scenarios are found by path, by directory, and by the name of a shipped one."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

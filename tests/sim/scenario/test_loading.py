@@ -1,7 +1,5 @@
 """A valid file becomes a Scenario. Every error is one line with its location and a suggested fix."""
 
-from __future__ import annotations
-
 import pickle
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """Nodes can have the user's names, which results show and which change nothing in a run."""
 
-from __future__ import annotations
-
 import json
 import re
 from typing import Any

@@ -1,7 +1,5 @@
 """Settings that have no effect in combination with others get a notice or a true refusal."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Stored scenarios with old spellings give the same runs, and their errors point to the right place."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

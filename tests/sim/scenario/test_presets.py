@@ -1,7 +1,5 @@
 """A preset sets a product's defaults, and the scenario's own settings override them."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import dataclass, fields
 from typing import Any

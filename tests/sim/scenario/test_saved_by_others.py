@@ -1,7 +1,5 @@
 """Scenarios and their data files, as Windows and people in other countries save them."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """For any file content, the loader returns a Scenario or reports errors with their locations."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 
 import pytest

@@ -1,7 +1,5 @@
 """A setting that would be ignored is an error, however it is given."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A key that is a reasonable guess, and not a typo, gets the right suggestion."""
 
-from __future__ import annotations
-
 import pytest
 
 from leadersim._run.loading import loads

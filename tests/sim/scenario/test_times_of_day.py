@@ -1,7 +1,5 @@
 """A scenario has a title and a start, and its points in time can be written as times of day."""
 
-from __future__ import annotations
-
 import json
 from pathlib import Path
 from typing import Any

@@ -1,7 +1,5 @@
 """A condition on a property that a run does not check would always hold, so it is refused."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """CSV files of measured durations, and of round-trip times between regions in two layouts."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """Histograms as latencies: written in the scenario, or read from Prometheus' text format."""
 
-from __future__ import annotations
-
 from pathlib import Path
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Quantities are read exactly, always with a unit, or refused with what was found and expected."""
 
-from __future__ import annotations
-
 import re
 
 import pytest

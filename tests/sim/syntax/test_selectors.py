@@ -1,7 +1,5 @@
 """Each selector resolves to the right nodes at the time when the fault fires."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Untrusted scenarios cannot run code, read files outside their folder, or leak file contents."""
 
-from __future__ import annotations
-
 import json
 import os
 import re

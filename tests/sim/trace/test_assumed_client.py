@@ -1,7 +1,5 @@
 """Without a workload, faults affect the assumed client as they would a real one."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """The statistics of client operations agree with slow and obvious definitions."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 import pytest

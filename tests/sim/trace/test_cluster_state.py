@@ -1,7 +1,5 @@
 """The state of a cluster as its records describe it: quorums, failures and leaders."""
 
-from __future__ import annotations
-
 from collections.abc import Sequence
 
 import pytest

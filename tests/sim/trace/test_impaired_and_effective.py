@@ -1,7 +1,5 @@
 """When a leader is impaired, and when it is effective. The leader is a, or x if it is not a server."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """No link leads out of its root, and files appear whole, durably, or not at all."""
 
-from __future__ import annotations
-
 import os
 from pathlib import Path
 from typing import BinaryIO

@@ -1,7 +1,5 @@
 """The clients: open loop, retries, hints, refusals, deadlines, and what they may say for certain."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Silence is downtime for the scheduler, the limiter and the subscribers, and is judged in true time."""
 
-from __future__ import annotations
-
 from pathlib import Path
 
 import pytest

@@ -1,7 +1,5 @@
 """The external store: the leader's writes, fencing tokens, and their durability."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

@@ -1,7 +1,5 @@
 """Requests to a store travel over TCP, so a partition delays a write instead of dropping it."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

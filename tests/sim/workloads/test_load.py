@@ -1,7 +1,5 @@
 """The workload is not the bottleneck, and a run in which it is says so."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -4,8 +4,6 @@ An oracle says what an honest fence does where disks are instant; where they are
 crashes, what must never happen is that an accepted term is lower than one accepted before.
 """
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

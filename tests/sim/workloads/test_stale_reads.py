@@ -1,7 +1,5 @@
 """Which reads are stale, and what happens if that cannot be told."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, replace
 
 import pytest

@@ -1,7 +1,5 @@
 """A limiter's decisions are wrong only if no position of its windows justifies them."""
 
-from __future__ import annotations
-
 from collections import Counter
 from collections.abc import Iterable
 from random import Random

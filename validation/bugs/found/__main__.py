@@ -1,7 +1,5 @@
 """Repeats the bugs that leadersim found in Python libraries. See validation/upstream-bugs.md."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

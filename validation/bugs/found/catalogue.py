@@ -10,8 +10,6 @@ To add one:
    `python -m validation.bugs.page`.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from enum import Enum
 from pathlib import Path

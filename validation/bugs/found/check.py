@@ -1,7 +1,5 @@
 """Checks one find with whichever release of its library can be imported."""
 
-from __future__ import annotations
-
 import importlib
 import logging
 import os

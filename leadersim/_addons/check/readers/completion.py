@@ -1,7 +1,5 @@
 """Turns drafts into elections: merges the members of a cluster, and adds what `--set` states."""
 
-from __future__ import annotations
-
 from dataclasses import fields, replace
 
 from analysis.grouping import group_by

@@ -4,8 +4,6 @@ The format is recognised by content, or by the suffix `.hcl` or `.cfg`. The file
 construct nothing, no file is opened here, the work is limited, and no message quotes the text or a parser.
 """
 
-from __future__ import annotations
-
 import os
 import re
 from collections.abc import Iterator

@@ -1,7 +1,5 @@
 """What all readers do alike: parse values, and apply defaults and the protocol's rules."""
 
-from __future__ import annotations
-
 import difflib
 import re
 from collections.abc import Callable, Hashable, Iterable

@@ -1,7 +1,5 @@
 """The feature gates of a Kubernetes controller, some of which change its election."""
 
-from __future__ import annotations
-
 from leadersim._addons.check.readers.documents import KEYED, ConfigEntry, ConfigNode, printable
 from leadersim._addons.check.readers.draft import is_variable, letters, value_of
 from leadersim._addons.check.readers.manifests import Container

@@ -1,7 +1,5 @@
 """The files that the user has named. What a tool must render first is refused, with the command for that."""
 
-from __future__ import annotations
-
 import os
 import re
 import sys

@@ -1,7 +1,5 @@
 """The Raft of Consul, Nomad and Vault (or OpenBao), and Vault's lock in Consul, in HCL or JSON."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any

@@ -9,8 +9,6 @@ Two files with one identity are not always two members, since one may be a copy 
 Only variables are left out. A word such as `NODE1` may be meant as a placeholder, but is a valid name too.
 """
 
-from __future__ import annotations
-
 import os
 from itertools import combinations, product
 

@@ -1,7 +1,5 @@
 """Kubernetes controllers: their literal flags and variables, and the configuration file of a component."""
 
-from __future__ import annotations
-
 import re
 from dataclasses import replace
 

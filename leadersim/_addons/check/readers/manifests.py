@@ -4,8 +4,6 @@ No script is interpreted, no ConfigMap is mounted, and variables are expanded on
 parts mention only shows that there is an election which was not read.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import dataclass, field

@@ -3,8 +3,6 @@
 Sources: `config.py`, `global_config.py` and `watchdog/base.py` of Patroni 4.1.
 """
 
-from __future__ import annotations
-
 import json
 import re
 from collections.abc import Hashable, Iterator, Mapping

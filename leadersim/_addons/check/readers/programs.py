@@ -1,7 +1,5 @@
 """The Kubernetes controllers whose defaults are known. The head of `programs.yaml` describes their keys."""
 
-from __future__ import annotations
-
 import re
 from functools import cache
 from pathlib import Path

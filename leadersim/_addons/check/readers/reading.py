@@ -1,7 +1,5 @@
 """Passes the files to the reader of each system, and accounts for every one of them."""
 
-from __future__ import annotations
-
 import os
 from collections.abc import Callable, Iterable
 

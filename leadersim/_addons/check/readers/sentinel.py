@@ -3,8 +3,6 @@
 Sources: `sentinel.c` and `config.c` of Redis 7.0. Valkey's files are the same.
 """
 
-from __future__ import annotations
-
 import re
 import shlex
 from collections import defaultdict

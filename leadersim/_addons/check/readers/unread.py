@@ -3,8 +3,6 @@
 An image, an operator or an init container makes the configuration of a server only when it starts.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Collection, Iterator
 

@@ -3,8 +3,6 @@
 Source: `QuorumPeerConfig.java` of ZooKeeper 3.8.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Iterator
 from dataclasses import replace

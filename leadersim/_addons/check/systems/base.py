@@ -1,7 +1,5 @@
 """What the battery must know about a system: its faults, their scenarios, and the figures that they give."""
 
-from __future__ import annotations
-
 from abc import ABC, abstractmethod
 from collections.abc import Iterable, Iterator, Mapping
 from dataclasses import dataclass, fields, replace

@@ -4,8 +4,6 @@ Its faults have a few fixed sizes, because a run of real Patroni is too slow for
 each at evenly spaced instants of the system's cycle, so that even five cover the range of the outcomes.
 """
 
-from __future__ import annotations
-
 from abc import abstractmethod
 from dataclasses import dataclass
 from typing import Any

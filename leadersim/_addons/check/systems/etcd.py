@@ -1,7 +1,5 @@
 """The election among the members of etcd."""
 
-from __future__ import annotations
-
 from leadersim._addons.check.systems.base import FigureName, Values
 from leadersim._addons.check.systems.coordination import ConsensusSystem
 from protocols.api import MS

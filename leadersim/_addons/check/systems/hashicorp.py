@@ -1,7 +1,5 @@
 """The elections among the servers of Consul, Nomad and Vault, and that of Vault by a lock in Consul."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

@@ -1,7 +1,5 @@
 """The election of a Kubernetes controller by a Lease."""
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass, replace
 from typing import Any

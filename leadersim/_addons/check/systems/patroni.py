@@ -1,7 +1,5 @@
 """PostgreSQL under the installed Patroni."""
 
-from __future__ import annotations
-
 import json
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A Redis master with replicas, and the sentinels that replace it."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from typing import Any
 

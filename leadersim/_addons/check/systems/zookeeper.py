@@ -1,7 +1,5 @@
 """The election among the servers of ZooKeeper, and that among its clients."""
 
-from __future__ import annotations
-
 from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any

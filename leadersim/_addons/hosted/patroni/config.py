@@ -5,8 +5,6 @@ number, a flag or one of a few words. Patroni never sees the rest, so no script 
 no secret can appear in a trace. The names of the other settings are listed in a notice.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable, Container, Mapping
 from typing import Any

@@ -1,7 +1,5 @@
 """The data and the settings of a PostgreSQL server, which all of its processes share."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass, field
 
 from leadersim._addons.hosted.patroni.config import milliseconds

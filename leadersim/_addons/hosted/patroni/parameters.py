@@ -3,8 +3,6 @@
 Patroni's names and defaults are those of "Dynamic Configuration Settings" in its documentation.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping
 from dataclasses import dataclass
 from functools import cache

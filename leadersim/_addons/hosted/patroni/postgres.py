@@ -4,8 +4,6 @@ It knows nothing of Patroni. Like the real server, it is controlled through sign
 directory. Every write to WAL or to a file is durable at once.
 """
 
-from __future__ import annotations
-
 import re
 from collections.abc import Callable
 from dataclasses import replace

@@ -3,8 +3,6 @@
 No real program is ever started. One that is not listed here ends the run.
 """
 
-from __future__ import annotations
-
 import fcntl
 import multiprocessing.pool
 import os

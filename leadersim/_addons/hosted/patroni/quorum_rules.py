@@ -3,8 +3,6 @@
 Source: `is_healthiest_node` and `_is_healthiest_node` in patroni/ha.py of Patroni 4.1.
 """
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 from leadersim._addons.hosted.patroni.parameters import PatroniParameters

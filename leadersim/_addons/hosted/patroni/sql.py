@@ -5,8 +5,6 @@ statement or expression ends the run: Patroni would log an exception and go on, 
 cluster that does not fail over.
 """
 
-from __future__ import annotations
-
 import datetime
 import re
 from collections.abc import Callable, Iterator

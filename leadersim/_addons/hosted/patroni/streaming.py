@@ -4,8 +4,6 @@ The rules are those of PostgreSQL 15 (src/backend/replication, and `WaitForWALTo
 xlogrecovery.c). WAL is flushed as soon as it arrives, bandwidth is unlimited, and no WAL is ever recycled.
 """
 
-from __future__ import annotations
-
 import re
 from collections import deque
 from collections.abc import Callable, Mapping

@@ -1,7 +1,5 @@
 """The server side of an HTTP/1.1 connection."""
 
-from __future__ import annotations
-
 import json
 from collections.abc import Callable
 from http import HTTPStatus

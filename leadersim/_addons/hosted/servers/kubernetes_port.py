@@ -4,8 +4,6 @@ It has no authentication and no controllers, and every namespace exists. Like th
 that the API does not define. `validation/servers` compares its answers with those of kube-apiserver 1.34.
 """
 
-from __future__ import annotations
-
 import asyncio
 import json
 import re

@@ -5,8 +5,6 @@ wrote it last. In Kubernetes, it is any object that the copy wrote last. A progr
 for example to register its members, and then only its user knows which is the lock.
 """
 
-from __future__ import annotations
-
 import asyncio
 from collections.abc import Callable, Mapping
 

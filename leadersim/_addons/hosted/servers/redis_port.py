@@ -3,8 +3,6 @@
 `validation/servers` compares its replies with those of Redis 7.4.
 """
 
-from __future__ import annotations
-
 import asyncio
 import sys
 from collections.abc import Callable

@@ -1,7 +1,5 @@
 """Refusing a request that a simulated server does not implement."""
 
-from __future__ import annotations
-
 from typing import NoReturn
 
 from leadersim._addons.hosted.stdlib import patches

@@ -1,7 +1,5 @@
 """Finds a server by the name that it has in `leadersim.servers`."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from dataclasses import dataclass
 from importlib import import_module

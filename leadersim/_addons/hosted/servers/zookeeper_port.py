@@ -4,8 +4,6 @@ The ensemble elects its leader, fails over and replicates exactly as that protoc
 zookeeper.jute. ACLs, multi-operation transactions, quotas and the timestamps in a Stat are not supported.
 """
 
-from __future__ import annotations
-
 import struct
 from collections.abc import Callable
 from io import BytesIO

@@ -3,8 +3,6 @@
 Python's own event loop and transports run unmodified on top of it.
 """
 
-from __future__ import annotations
-
 import asyncio
 import io
 import select

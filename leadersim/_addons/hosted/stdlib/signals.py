@@ -1,7 +1,5 @@
 """Implements `signal` and `os.kill` for one process. Handlers run in its main thread, as in CPython."""
 
-from __future__ import annotations
-
 import errno
 import math
 import os

@@ -4,8 +4,6 @@ A node looks like a small Linux machine outside any container, without limits on
 are those of proc(5), cgroups(7), machine-id(5) and hosts(5).
 """
 
-from __future__ import annotations
-
 from leadersim._addons.hosted.stdlib.patches import CPUS, KERNEL_RELEASE, MEMORY_BYTES
 
 UNKNOWN = ("/proc/", "/dev/")

@@ -1,7 +1,5 @@
 """Implements `threading` and `queue` on greenlets: blocking switches to another thread of the `Program`."""
 
-from __future__ import annotations
-
 import _thread
 import multiprocessing.context
 import multiprocessing.process

@@ -3,8 +3,6 @@
 The handshake costs no round trips, and certificates are neither read nor verified.
 """
 
-from __future__ import annotations
-
 import os
 import ssl
 from typing import Any

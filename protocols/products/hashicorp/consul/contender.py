@@ -1,7 +1,5 @@
 """A contender, which acquires the lock through the agent on its machine."""
 
-from __future__ import annotations
-
 from functools import partial
 from typing import Any
 

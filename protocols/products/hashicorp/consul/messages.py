@@ -1,7 +1,5 @@
 """The messages between Consul's agents and its servers."""
 
-from __future__ import annotations
-
 from typing import NamedTuple
 
 from protocols.api import (

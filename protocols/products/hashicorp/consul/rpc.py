@@ -3,8 +3,6 @@
 Sources: Consul 1.21, `agent/pool/pool.go` and `agent/consul/rpc.go`; hashicorp/yamux, `mux.go`.
 """
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 from heapq import heappop, heappush

@@ -1,7 +1,5 @@
 """A Consul server: its replicated store, its sessions and its blocking queries."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from functools import partial
 

@@ -1,7 +1,5 @@
 """The specification of the protocol `consul-lock`, and its presets."""
 
-from __future__ import annotations
-
 from protocols.api import (
     SECOND,
     Preset,

@@ -1,7 +1,5 @@
 """Builds and reads runs of the protocol `patroni`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

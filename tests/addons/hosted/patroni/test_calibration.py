@@ -6,8 +6,6 @@ for Patroni and PostgreSQL. Each trial is repeated in the simulator, in the same
 with a seed of its own, because chance decides whether a write arrives during the leader race.
 """
 
-from __future__ import annotations
-
 import csv
 from functools import cache
 from statistics import median

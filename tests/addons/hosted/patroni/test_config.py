@@ -1,7 +1,5 @@
 """Reading a patroni.yml: what is used, what is listed, what is refused, and what never leaves the file."""
 
-from __future__ import annotations
-
 import itertools
 import json
 import subprocess

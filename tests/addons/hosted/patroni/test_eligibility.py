@@ -1,7 +1,5 @@
 """The quorum rules know when Patroni is right to promote nobody. The real Patroni is their oracle."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """Patroni and PostgreSQL under faults. The shipped scenarios cover the questions that users ask most."""
 
-from __future__ import annotations
-
 import os
 import subprocess
 import sys

@@ -1,7 +1,5 @@
 """Runs small services against the servers."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import leadersim

@@ -1,7 +1,5 @@
 """etcd3gw's lock works on the gateway, also when members of etcd fail."""
 
-from __future__ import annotations
-
 import pytest
 
 from tests.addons.hosted.servers.support import run_with_store

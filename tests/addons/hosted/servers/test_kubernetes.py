@@ -1,7 +1,5 @@
 """An election by conditional patches of a Lease is safe."""
 
-from __future__ import annotations
-
 import json
 import time
 from http.client import HTTPConnection

@@ -1,7 +1,5 @@
 """The servers give the answers that `make -C validation servers` recorded from the real ones."""
 
-from __future__ import annotations
-
 import time
 import traceback
 

@@ -1,7 +1,5 @@
 """Advisory locks end with their session, and libpq runs on the simulated network."""
 
-from __future__ import annotations
-
 import signal
 import time
 from contextlib import suppress

@@ -3,8 +3,6 @@
 `test_like_real_servers.py` checks what the statements mean.
 """
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from typing import Any

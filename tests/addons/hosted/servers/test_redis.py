@@ -1,7 +1,5 @@
 """The Redis server does not use the redis-py of the service."""
 
-from __future__ import annotations
-
 import sys
 from pathlib import Path
 

@@ -1,7 +1,5 @@
 """What a server does not implement ends the run with one line, even if the client swallows errors."""
 
-from __future__ import annotations
-
 import time
 from contextlib import suppress
 from http.client import HTTPConnection

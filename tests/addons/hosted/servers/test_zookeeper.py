@@ -1,7 +1,5 @@
 """Requests that client libraries send to ZooKeeper in addition to those of their election recipes."""
 
-from __future__ import annotations
-
 import socket
 import time
 

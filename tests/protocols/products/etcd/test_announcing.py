@@ -1,7 +1,5 @@
 """etcd's followers know at once what is committed (etcd-io/raft, bcastAppend)."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.products.etcd.raft import EtcdRaft

@@ -1,7 +1,5 @@
 """Sessions: when keep-alives are sent, when a session ends, and how it moves to another member."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from protocols.api import MS

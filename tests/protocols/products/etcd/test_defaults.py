@@ -1,7 +1,5 @@
 """`etcd` behaves as clientv3 does unless it is configured, and says what that means."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The recipes of etcd, each against a store, and contenders that run them on an ensemble."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

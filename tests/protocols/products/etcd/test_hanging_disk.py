@@ -1,7 +1,5 @@
 """What a member does while its Ready loop waits for the disk."""
 
-from __future__ import annotations
-
 import pytest
 
 import leadersim

@@ -1,7 +1,5 @@
 """Leases: only the primary has deadlines, a new primary sets them again, and Raft revokes what expired."""
 
-from __future__ import annotations
-
 from collections.abc import Callable
 from types import SimpleNamespace
 from typing import Any

@@ -1,7 +1,5 @@
 """How members answer reads, proposals and renewals, also without a leader or a majority."""
 
-from __future__ import annotations
-
 from types import SimpleNamespace
 from typing import Any, cast
 

@@ -1,7 +1,5 @@
 """The store: revisions, transactions, the past, compaction, leases of keys, and watches."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The timers of etcd's Raft library count ticks."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

@@ -1,7 +1,5 @@
 """Run servers with autopilot, and count their voters."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from leadersim._run.loading import from_dict

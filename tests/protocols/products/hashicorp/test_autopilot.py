@@ -4,8 +4,6 @@ validation/calibration/measure_consul_autopilot.py measured the real ones. The o
 source.
 """
 
-from __future__ import annotations
-
 import csv
 from statistics import median
 from typing import Any, NamedTuple

@@ -1,7 +1,5 @@
 """The rules of Consul's session lock, each in a small run."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

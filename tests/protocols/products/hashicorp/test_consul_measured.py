@@ -3,8 +3,6 @@
 No constant of the model was fitted to the trials with a TTL of 10 s or 25 s.
 """
 
-from __future__ import annotations
-
 import csv
 from functools import cache
 from statistics import median

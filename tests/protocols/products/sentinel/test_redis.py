@@ -1,7 +1,5 @@
 """The rules of src/replication.c and src/server.c. Times are in seconds, and a write has 100 bytes."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """The rules of src/sentinel.c. Times are in seconds, and a tick takes at most 0.1 s."""
 
-from __future__ import annotations
-
 from dataclasses import replace
 from itertools import pairwise
 from typing import Any

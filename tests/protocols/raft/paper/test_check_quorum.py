@@ -1,7 +1,5 @@
 """CheckQuorum and voters that stick to their leader: Dissertation §6.2, §4.2.3; etcd/raft; hashicorp/raft."""
 
-from __future__ import annotations
-
 import leadersim
 from protocols.api import MS
 from protocols.raft.messages import (

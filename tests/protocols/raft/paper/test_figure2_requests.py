@@ -1,7 +1,5 @@
 """Raft Figure 2 (USENIX ATC 2014): State, and the receivers of AppendEntries and RequestVote."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.raft.log import Appended, HardState, Truncated

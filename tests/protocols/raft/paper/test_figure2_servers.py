@@ -1,7 +1,5 @@
 """Raft Figure 2 (USENIX ATC 2014): the rules for servers, in their roles."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

@@ -1,7 +1,5 @@
 """Changes of one voter at a time (Dissertation §4.1) and joint ones (Raft §6)."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

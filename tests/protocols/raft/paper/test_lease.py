@@ -1,7 +1,5 @@
 """Leader leases: Dissertation §6.4.1, and what etcd's lease read leaves out."""
 
-from __future__ import annotations
-
 from typing import Any
 
 from protocols.api import MS, Reply

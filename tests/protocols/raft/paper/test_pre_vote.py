@@ -1,7 +1,5 @@
 """Pre-vote: Dissertation §9.6, with the rules of etcd/raft (`raft.go`) where the text leaves them open."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

@@ -1,7 +1,5 @@
 """How priorities change the election timer."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

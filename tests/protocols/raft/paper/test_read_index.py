@@ -1,7 +1,5 @@
 """Reads without the log: Dissertation §6.4 (ReadIndex); etcd/raft `read_only.go`."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

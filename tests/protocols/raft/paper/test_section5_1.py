@@ -1,7 +1,5 @@
 """Raft §5.1 (basics), sentence by sentence."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.raft.messages import AppendEntries, AppendEntriesReply, RequestVoteReply

@@ -1,7 +1,5 @@
 """Raft §5.2 (leader election), sentence by sentence."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import MS

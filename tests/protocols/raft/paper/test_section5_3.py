@@ -1,7 +1,5 @@
 """Raft §5.3 (log replication), sentence by sentence."""
 
-from __future__ import annotations
-
 import pytest
 
 from protocols.api import Reply

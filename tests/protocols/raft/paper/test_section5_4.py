@@ -1,7 +1,5 @@
 """Raft §5.4 (safety): the election restriction, and commitment of entries of earlier terms."""
 
-from __future__ import annotations
-
 from itertools import product
 
 import pytest

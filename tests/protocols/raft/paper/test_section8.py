@@ -1,7 +1,5 @@
 """Raft §8 (client interaction)."""
 
-from __future__ import annotations
-
 from protocols.api import Reply
 from protocols.common.client_sessions import KeyValue
 from protocols.raft.log import HardState

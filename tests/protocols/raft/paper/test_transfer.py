@@ -1,7 +1,5 @@
 """Leadership transfer: Dissertation §3.10; etcd/raft MsgTransferLeader and MsgTimeoutNow."""
 
-from __future__ import annotations
-
 from typing import Any
 
 import pytest

@@ -1,7 +1,5 @@
 """A TCP proxy on loopback that resets or stalls connections, for the scripts in this folder."""
 
-from __future__ import annotations
-
 import socket
 import struct
 from collections.abc import Callable

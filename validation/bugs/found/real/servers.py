@@ -1,7 +1,5 @@
 """Starts real servers on loopback. `validation.servers` names the programs that must be on PATH."""
 
-from __future__ import annotations
-
 import os
 import sys
 import time

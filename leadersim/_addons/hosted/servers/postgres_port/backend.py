@@ -3,8 +3,6 @@
 Each connection has a thread of its own, and every user is trusted.
 """
 
-from __future__ import annotations
-
 import socket
 import struct
 import threading

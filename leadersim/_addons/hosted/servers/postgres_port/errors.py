@@ -1,7 +1,5 @@
 """The errors that a client receives, and the refusal that ends the run instead."""
 
-from __future__ import annotations
-
 
 class SqlError(Exception):
     """An ErrorResponse. The arguments are its SQLSTATE and its message."""

@@ -1,7 +1,5 @@
 """The advisory locks of a server. Source: `LockAcquireExtended` in lock.c, and `ProcSleep` in proc.c."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 
 

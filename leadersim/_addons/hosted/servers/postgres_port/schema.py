@@ -1,7 +1,5 @@
 """The definition of a table. It never changes, so compiled statements stay valid."""
 
-from __future__ import annotations
-
 from dataclasses import dataclass
 from typing import Any
 

@@ -1,7 +1,5 @@
 """A PostgreSQL session: its statements, transactions, settings and locks."""
 
-from __future__ import annotations
-
 import math
 import os
 import re

@@ -3,8 +3,6 @@
 A statement works on a copy of the image, so nobody sees its changes before they are on the disk.
 """
 
-from __future__ import annotations
-
 import json
 import os
 import sqlite3

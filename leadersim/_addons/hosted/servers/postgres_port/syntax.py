@@ -1,7 +1,5 @@
 """Parses statements with sqlglot, and reads the names and types in its trees."""
 
-from __future__ import annotations
-
 import re
 from functools import lru_cache
 from typing import Any

@@ -4,8 +4,6 @@ The time zone of every session is UTC, so a day always has 24 hours. Months have
 refused. So is all other text that is not understood, because PostgreSQL accepts many more forms.
 """
 
-from __future__ import annotations
-
 import re
 from datetime import UTC, datetime, timedelta
 from fractions import Fraction

@@ -1,7 +1,5 @@
 """The SQL types that the server has, their conversions, and their formats on the wire."""
 
-from __future__ import annotations
-
 import math
 import struct
 from decimal import ROUND_HALF_UP, Decimal, InvalidOperation
