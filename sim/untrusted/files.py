@@ -319,10 +319,13 @@ def write_text(path: Path, text: str) -> None:
     write_atomically(path, lambda file: file.write(text.encode(errors="backslashreplace")))
 
 
-def delete(path: Path) -> None:
-    """Delete a file durably, if it exists. Raise UserError if that fails."""
-    with _prepare_change(path, to_target=False) as real:
-        real.unlink(missing_ok=True)
+def delete(path: Path, to_target: bool = False) -> None:
+    """Delete a file durably, if it exists. Raise UserError if that fails.
+
+    With `to_target`, this is the file that `write_atomically` would replace: a trusted link is kept.
+    """
+    with _prepare_change(path, to_target) as real, suppress(FileNotFoundError):
+        real.unlink()
         _sync_folder(real.parent)
 
 

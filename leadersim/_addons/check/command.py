@@ -22,7 +22,7 @@ from leadersim._cli.output.console import (
     say,
     trust_option,
 )
-from leadersim._cli.output.documents import check_out, is_document
+from leadersim._cli.output.documents import check_out, is_document, reading_input
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError
 from sim.shell import path_argument, quoted
@@ -138,7 +138,8 @@ def check(
             check_writable(out / "machine-dead.yaml")
     detail: Detail = "full" if full else "summary"
     options = Options(join_settings(settings, members, replicas), require=require, **durations_ns)
-    result = Check._of(files, options, "findings" if findings_only else detail)
+    with reading_input(list(filter(is_document, outs))):
+        result = Check._of(files, options, "findings" if findings_only else detail)
     result = replace(result, _is_verbose=verbose)
     shown = [] if as_json else result._shown
     sys.stdout.write(formats.lines(shown, current_look()))

@@ -6,7 +6,7 @@ import click
 
 from leadersim._cli.options import Request, need_paths, request_options
 from leadersim._cli.output.console import Exit
-from leadersim._cli.sweep_runner import measure
+from leadersim._cli.output.documents import reading_input
 
 
 @click.command()
@@ -37,4 +37,9 @@ def compare(**flags: Any) -> Exit:
         raise click.UsageError(
             "expected --protocol with two or more names, or --vary", click.get_current_context()
         )
-    return measure(request, is_comparison=True)
+    with reading_input([*request.documents, *request.plots]):
+        from leadersim._cli.sweep_runner import SweepRunner
+
+        runner = SweepRunner(request, is_comparison=True)
+    runner.run()
+    return runner.report()

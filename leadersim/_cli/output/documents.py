@@ -2,15 +2,18 @@
 
 from __future__ import annotations
 
-from collections.abc import Sequence
+from collections.abc import Iterator, Sequence
+from contextlib import contextmanager
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
+import click
+
 from leadersim._cli.output.console import import_matplotlib
 from sim.errors import UserError
 from sim.shell import path_argument, quoted
-from sim.untrusted.files import check_writable, write_atomically, write_text
+from sim.untrusted.files import check_writable, delete, write_atomically, write_text
 
 if TYPE_CHECKING:
     from analysis.render import Answer
@@ -48,22 +51,44 @@ def check_out(out: Path) -> None:
         raise UserError(message)
 
 
-def write_document(out: Path, sources: Sequence[Result | Sweep], is_saved: bool = False) -> None:
-    """Write the report on some results as a page or as Markdown. Of many runs, that has only the screen."""
+@contextmanager
+def reading_input(outs: Sequence[Path]) -> Iterator[None]:
+    """Enclose the reading of a command's input, and then delete the files that it is going to replace.
+
+    If the command is stopped, nobody can then take an older page for its result. Only invalid input leaves
+    the files alone.
+    """
+    try:
+        yield
+    except UserError, click.ClickException:
+        outs = ()
+        raise
+    finally:
+        for out in outs:
+            delete(out, to_target=True)
+
+
+def write_document(
+    out: Path, source: Result | Sweep, is_saved: bool = False, lists_runs: bool = False
+) -> None:
+    """Write the report on a result as a page or as Markdown. Of many runs, Markdown has only the screen.
+
+    With `lists_runs`, the screens of the single runs that a sweep was gathered from follow its own.
+    """
     from analysis.gathering import gather
     from analysis.report.page import note_saved, of_only_run, report
     from analysis.sweep import Sweep
 
     if out.suffix.lower() == ".html":
         import_matplotlib()
-        write_text(out, report(sources, is_saved))
+        write_text(out, report(source, is_saved))
         return
-    answers = []
-    for source in sources:
-        sweep = source if isinstance(source, Sweep) else gather([source])
-        incident = of_only_run(sweep) if len(sources) == 1 else None
-        answer = incident or source._answer()
-        answers.append(note_saved(answer, sweep) if is_saved else answer)
+    sweep = source if isinstance(source, Sweep) else gather([source])
+    incident = of_only_run(sweep)
+    answer = incident or source._answer()
+    answers = [note_saved(answer, sweep) if is_saved else answer]
+    if lists_runs and incident is None:
+        answers += [run._answer() for runs in sweep._results.values() for run in runs]
     write_answers(out, answers)
 
 
