@@ -435,6 +435,9 @@ def _measure_collecting(what: str, is_saved: bool, baseline_percent: float) -> I
     cpu_percent = 100 * added["own_s"] / added["workers_s"]
     yield count(f"{what}, peak kB for each run", memory_kb, baseline=2.2)
     yield cpu_ratio(f"{what}, % of the workers' CPU time", cpu_percent, baseline_percent)
+    if is_saved:
+        reading_percent = 100 * added["reading_s"] / added["workers_s"]
+        yield cpu_ratio("reading that sweep, % of the workers' CPU time", reading_percent, baseline=0.3)
 
 
 def _collect(runs: int, is_saved: bool) -> dict[str, float]:

@@ -6,6 +6,7 @@ This needs a new process, because one that has run other benchmarks would reuse 
 import json
 import os
 import sys
+import time
 from pathlib import Path
 
 import leadersim
@@ -24,15 +25,20 @@ TWO_FAILOVERS = {
 
 
 def measure(runs: int, folder: str | None = None) -> dict[str, float]:
-    """Run a sweep and build its screen. Return the peak memory and the CPU times."""
+    """Run a sweep and build its screen. Return the peak memory and the CPU times, also of reading it."""
     sweep = leadersim.sweep(TWO_FAILOVERS, seeds=runs, jobs=2, out=folder)
     str(sweep)
     times = os.times()
-    return {
+    measured = {
         "peak_bytes": _read_peak_bytes(),
         "own_s": times.user + times.system,
         "workers_s": times.children_user + times.children_system,
     }
+    if folder is not None:
+        before_s = time.process_time()
+        str(leadersim.read(folder))
+        measured["reading_s"] = time.process_time() - before_s
+    return measured
 
 
 def _read_peak_bytes() -> int:

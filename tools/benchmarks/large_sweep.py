@@ -7,8 +7,10 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from analysis import tables
-from analysis.saved.parts import schema
+from analysis import reading, tables
+from analysis.saved import parts, sweeps
+from analysis.summary.chunks import Chunk
+from analysis.summary.packed_rows import PackedRows, arrow_schema
 from analysis.tables import per_run
 from leadersim._sweep import plan
 
@@ -24,7 +26,8 @@ SIZES = {
 
 def analyse(folder: Path) -> None:
     """Read the tables of the sweep, and compute everything that the analysis offers for one."""
-    frames = {name: per_run.table(folder, name) for name in SIZES}
+    sweep = reading.read(folder)
+    frames = {name: per_run.table(sweep, name) for name in SIZES}
     assert sum(map(len, frames.values())) == sum(SIZES.values())
     tables.failover_phases(frames["leader_changes"]).groupby("protocol").mean(numeric_only=True)
 
@@ -35,13 +38,11 @@ def read(folder: Path) -> None:
         pq.read_table(folder / name).to_pandas()
 
 
-def values(name: str, kind: pa.DataType, seeds: Any, part: int, rng: Any) -> Any:
-    """Return a column of a part: half of the parts are of one protocol, half of another."""
+def values(name: str, kind: pa.DataType, seeds: Any, rng: Any) -> Any:
+    """Return a column of a part."""
     rows = len(seeds)
-    if name in ("scenario", "protocol", "seed"):
-        return {"scenario": ["s"] * rows, "protocol": ["raft" if part % 2 else "zab"] * rows, "seed": seeds}[
-            name
-        ]
+    if name == "seed":
+        return seeds
     if name == "verdict":
         return ["pass"] * rows
     if pa.types.is_list(kind):
@@ -61,14 +62,15 @@ def write(folder: Path) -> None:
     rng = np.random.default_rng(1)
     planned = plan("leader-crash-stop", seeds=RUNS // 2, protocols=["raft", "bully"])
     planned.store(folder, resume=False).close()
-    for table, rows in SIZES.items():
-        (folder / table).mkdir()
-        for part in range(PARTS):
-            first = part // 2 * (RUNS // PARTS)
-            seeds = np.repeat(np.arange(first, first + RUNS // PARTS), rows // RUNS)
-            layout = schema(table, {"scenario": "", "protocol": ""})
-            made = [
-                pa.array(values(f.name, f.type, seeds, part, rng), f.type, from_pandas=True) for f in layout
-            ]
-            name = f"{part % 2:04d}-{first:09d}-{first + RUNS // PARTS - 1:09d}.parquet"
-            pq.write_table(pa.Table.from_arrays(made, schema=layout), folder / table / name)
+    stamp = sweeps.read_description(folder)["stamp"]
+    for part in range(PARTS):
+        first = part // 2 * (RUNS // PARTS)
+        span = parts.Span(part % 2, first, first + RUNS // PARTS)
+        packed = {}
+        for table, rows in SIZES.items():
+            seeds = np.repeat(np.arange(span.start, span.stop), rows // RUNS)
+            layout = arrow_schema(table)
+            made = [pa.array(values(f.name, f.type, seeds, rng), f.type, from_pandas=True) for f in layout]
+            packed[table] = PackedRows(table, pa.Table.from_arrays(made, schema=layout))
+        leading = planned.configurations[span.configuration].columns
+        parts.write(folder, span, leading, Chunk(packed), stamp)

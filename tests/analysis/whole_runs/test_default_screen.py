@@ -164,7 +164,7 @@ def test_an_overview_of_scenarios_names_late_jobs() -> None:
     late = make_scenario(lease, "30s", {"at": "2s", "crash": "leader"}, name="late", workload=jobs)
     calm = make_scenario(lease, "30s", name="calm", workload=jobs)
     summaries = [leadersim.run(scenario)._summary for scenario in (late, calm)]
-    screen = " ".join(terminal.render(overview(summaries, 2, ())).split())
+    screen = " ".join(terminal.render(overview(summaries, 2, (), ())).split())
 
     assert "The run of late had late jobs" in screen
 

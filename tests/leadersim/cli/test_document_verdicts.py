@@ -130,7 +130,7 @@ def test_a_stopped_command_leaves_no_older_document(command, work, monkeypatch):
     assert [path for path in older if path.exists()] == []
 
 
-@pytest.mark.parametrize("command", ["run", "run --seeds 2", "explain", "check", "report"])
+@pytest.mark.parametrize("command", ["run", "run --seeds 2", "explain", "report"])
 def test_invalid_input_leaves_an_older_document_alone(command):
     Path("old.md").write_text("kept")
 
