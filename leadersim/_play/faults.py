@@ -25,7 +25,7 @@ def list_faults(scenario: Scenario) -> list[dict[str, Any]]:
 def write_faults(scenario: Scenario, edits: Sequence[Mapping[str, Any]]) -> list[dict[str, Any]]:
     """Return the entries of `faults:` for the page's faults, which are new or come from the scenario."""
     shown = list_faults(scenario)
-    written = scenario._as_saved().get("faults", ())
+    written = scenario.as_dict().get("faults", ())
     entries = []
     for edit in edits:
         index = edit["of"]

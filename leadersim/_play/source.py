@@ -29,9 +29,9 @@ _PACKED = "yaml."
 def write_source(scenario: Scenario) -> str:
     """Return the source of a scenario. A file that only has the name of an example is given in full."""
     _check_playable(scenario.protocol.name)
-    values = scenario._as_saved()
+    values = scenario.as_dict()
     with suppress(UserError):
-        if _load_example(scenario.name)._as_saved() == values:
+        if _load_example(scenario.name).as_dict() == values:
             return scenario.name
     text = to_yaml(values | {"warm_up": write_warm_up(scenario)})
     return _PACKED + urlsafe_b64encode(zlib.compress(text.encode(), 9)).decode().rstrip("=")

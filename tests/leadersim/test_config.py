@@ -160,7 +160,7 @@ def test_varied_durations_are_labelled_as_in_a_file() -> None:
 
 
 def test_data_files_are_found_from_another_directory(tmp_path: Path, monkeypatch: pytest.MonkeyPatch) -> None:
-    """A changed copy and the YAML text refer to the same file as the original."""
+    """A changed copy and the YAML text have the same values as the original."""
     monkeypatch.chdir(tmp_path)
     Path("fsync.csv").write_text("fsync_ms\n1\n2\n")
     Path("a.yaml").write_text("{duration: 1s, protocol: raft, disk: {fsync: {empirical: {file: fsync.csv}}}}")
