@@ -1,4 +1,4 @@
-"""Paths as saved results have them. A result is passed on, so it must not show its author's folders."""
+"""Paths as saved results and reports have them. These are passed on, so they hide their author's folders."""
 
 import os
 from collections.abc import Collection, Mapping
@@ -8,13 +8,26 @@ from typing import Any
 from sim.shell import path_argument
 
 
-def make_portable(path: str) -> str:
-    """Return a path relative to the working directory or, if it lies elsewhere, only the name of its file."""
+def make_portable(path: str, others: Collection[str] = ()) -> str:
+    """Return a path relative to the working directory or, if it lies elsewhere, only the name of its file.
+
+    The name keeps as many folders as tell it apart from the `others`:
+
+    >>> make_portable("/elsewhere/a/zoo.cfg", ["/elsewhere/b/zoo.cfg"])
+    'a/zoo.cfg'
+    """
     given = Path(path)
     if not given.is_absolute():
         return path
-    is_below = given.is_relative_to(Path.cwd())
-    return path_argument(given.relative_to(Path.cwd()).as_posix() if is_below else given.name)
+    if given.is_relative_to(Path.cwd()):
+        return path_argument(given.relative_to(Path.cwd()).as_posix())
+    kept = 1
+    for other in map(Path, others):
+        if other != given and other.is_absolute() and other.name == given.name:
+            is_same_file = os.path.realpath(other) == os.path.realpath(given)
+            while not is_same_file and other.parts[-kept:] == given.parts[-kept:]:
+                kept += 1
+    return path_argument(Path(*given.parts[-kept:]).as_posix())
 
 
 def hide_home(path: str) -> str:
@@ -37,5 +50,6 @@ def replace_paths(value: Any, paths: Collection[str]) -> Any:
     if isinstance(value, str):
         for path in sorted(paths, key=len, reverse=True):  # one may be the beginning of another
             for written in (path, hide_home(path)):
-                value = value.replace(written, make_portable(path))
+                if written in value:
+                    value = value.replace(written, make_portable(path, paths))
     return value

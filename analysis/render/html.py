@@ -51,6 +51,8 @@ def card(answer: Answer) -> str:
 
 def page(answers: Sequence[Answer], appendix: Sequence[Answer] = ()) -> str:
     """Return a whole page. The answers of the `appendix` follow the others, with smaller headings."""
+    answers = [answer.make_portable() for answer in answers]
+    appendix = [answer.make_portable() for answer in appendix]
     bodies = [_body(answer, 1, _in_page) for answer in answers]
     bodies += [_body(answer, 2, _in_page) for answer in appendix]
     return _template("page.html").render(

@@ -120,7 +120,9 @@ def incident_page(
     warnings = [finding for finding in answer.listed if finding.is_serious and not _reports_damage(finding)]
     conclusion = answer.conclusion and _conclusion(answer.conclusion, metrics, analysis)
     fixes = [step for step in answer.steps if step.label in (TO_DECIDE, IF_INTENDED)]
-    return Answer(answer.title, subject, (), blocks, warnings, conclusion, fixes, picture=picture)
+    return Answer(
+        answer.title, subject, (), blocks, warnings, conclusion, fixes, picture=picture, files=answer.files
+    )
 
 
 def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: IncidentAnalysis) -> Conclusion:

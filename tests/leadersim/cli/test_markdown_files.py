@@ -32,7 +32,7 @@ def test_markdown_needs_no_plot_and_no_replay(tmp_path: Path) -> None:
 
 
 def test_a_replay_command_hides_the_home_directory_and_still_runs(
-    tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+    tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.CaptureFixture[str]
 ) -> None:
     scenario = tmp_path / "alice" / "secret plans" / "my.yaml"
     scenario.parent.mkdir(parents=True)
@@ -43,9 +43,11 @@ def test_a_replay_command_hides_the_home_directory_and_still_runs(
 
     status(["run", str(scenario), "--set", "expect.downtime=0s", "-o", "run.md", "-o", "saved"])
     text = Path("run.md").read_text()
-    replay = next(line for line in text.splitlines() if line.startswith("leadersim run"))
+    screen = capsys.readouterr().out.replace("\\\n", "")
+    replay = next(line for line in screen.splitlines() if line.startswith("replay:")).removeprefix("replay:")
     status([*shlex.split(replay)[1:], "-o", "again.md"])
 
-    assert "alice" not in text
+    assert "alice" not in replay
+    assert "secret plans" not in text
     assert Path("again.md").read_text() == text
     assert "secret plans" not in Path("saved/result.json").read_text()

@@ -86,7 +86,7 @@ def read(
         location, reason = unread.args
         findings.append(FileFinding("unreadable-file", {"reason": f"{reason}."}, location=location))
     elections = tuple(complete(members, options) for members in clusters)
-    return ParsedFiles(elections, tuple(metrics), tuple(findings), options)
+    return ParsedFiles(elections, tuple(metrics), tuple(findings), options, tuple(file_names))
 
 
 def _read_metrics(file: InputFile) -> EtcdMetrics | None:
