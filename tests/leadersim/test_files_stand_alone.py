@@ -192,11 +192,11 @@ def test_a_counterexample_may_name_a_data_file_of_the_given_scenarios(inputs, tm
     assert not result.skipped
 
 
-@pytest.mark.parametrize(("protocol", "is_missed"), [("{name: bully, gone: 1}", True), ("raft", False)])
-def test_an_invalid_file_in_the_corpus_prevents_a_pass(protocol, is_missed, tmp_path):
+@pytest.mark.parametrize("protocol", ["{name: bully, gone: 1}", "'renamed:SPEC'"])
+def test_a_corpus_file_that_cannot_be_loaded_prevents_a_pass(protocol, tmp_path):
     file = tmp_path / "renamed.yaml"
     file.write_text(f"{{duration: 1s, protocol: {protocol}}}")
 
     result = leadersim.fuzz("bully", corpus=tmp_path, cases=1)
 
-    assert (file in result.stats.missed) == is_missed
+    assert result.stats.missed == [file]
