@@ -42,7 +42,9 @@ class Dimension:
 
     def label(self, text: str) -> str:
         """Return the label of a value, such as "raft" or "loss=5%"."""
-        return f"{self.name}={text}" if self.name else text
+        if not self.name:
+            return text
+        return f"{self.name} {text}" if text == NOT_VARIED else f"{self.name}={text}"
 
     def phrase(self, texts: Collection[str]) -> str:
         """Return some of the values in words, such as "raft and bully" or "loss from 1% to 10%"."""

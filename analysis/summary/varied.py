@@ -28,7 +28,7 @@ class VariedNumber(NamedTuple):
 
 def list_settings(varied: Mapping[str, str]) -> list[str]:
     """Return values as `--set` takes them: `network.loss=5%`."""
-    return [f"{path}={value}" for path, value in varied.items()]
+    return [f"{path}={value}" for path, value in varied.items() if value != NOT_VARIED]
 
 
 def flatten_settings(value: object, path: str = "") -> Iterator[tuple[str, str]]:
