@@ -6,15 +6,18 @@ from typing import Any
 
 import pytest
 
+from analysis.combination import combine
 from analysis.examples import split_brain
 from analysis.gathering import gather
 from analysis.render import Answer, Finding, NextStep, html
 from analysis.report.incident import IncidentAnalysis
 from analysis.report.page import of_only_run, report
-from leadersim import compare, run
+from leadersim import Sweep, compare, run
+from protocols.api import MS
 from sim.trace.records import RunStarted, Violated
 from tests.e2e.browsing import Page
 from tests.support.paths import ROOT
+from tests.support.synthetic_summaries import failover, summary_of
 
 PAYOUTS = ROOT / "tests" / "data" / "explain" / "payouts.yaml"
 NODES = ("n1", "n2", "n3", "n4", "n5")
@@ -188,6 +191,21 @@ def test_a_laptop_shows_the_plot_the_verdict_and_one_timeline(browser: Any, comp
     assert page.locator("th:visible", has_text="downtime").count() == 0  # the plot has the numbers
     assert opened.find_collisions(".lanes > svg text:visible") == []
     assert opened.complaints == []
+
+
+@pytest.mark.parametrize("width", [390, 1280])
+def test_the_whole_difference_is_shown_above_the_verdict(browser: Any, tmp_path: Path, width: int) -> None:
+    main = summary_of(lambda seed: failover(100 * MS), 100)
+    pr = summary_of(lambda seed: failover((110 + seed % 9) * MS), 100)
+    path = tmp_path / "difference.html"
+    path.write_text(report(combine([Sweep([main]), Sweep([pr])], [Path("main"), Path("pr")])))
+    page = Page(browser, path.as_uri(), viewport={"width": width, "height": 800}).page
+    table = page.locator("table:visible", has_text="95% interval")
+
+    assert page.locator("p:visible", has_text="pr minus main").count() == table.count() == 1
+    box = table.bounding_box()
+    assert box["y"] + box["height"] < page.locator(".conclusion").bounding_box()["y"]
+    assert box["x"] + box["width"] <= width
 
 
 def test_a_phone_shows_a_legible_table_in_place_of_the_plot(browser: Any, comparison: str) -> None:
