@@ -218,6 +218,7 @@ SMALLER = {
     ),
     r"^leadersim run my\.yaml(?!.*--scheduler)": r"\g<0> --set duration=80s",  # the fault ends by 70 s
     r"^pytest --junitxml": "pytest scenarios --leadersim-seeds 2 --junitxml",  # without the planted bug
+    r"--require .*": r"\g<0> || [ $? = 3 ]",  # too few seeds; tests/e2e/test_ci_workflow.py has enough
     r"--for 10min(.*)": r"--cases 4\1 || [ $? = 3 ]",  # too few test cases to pass
 }
 
