@@ -1,15 +1,17 @@
 """Records the exceptions that a program does not catch, in any thread, task or future.
 
 The exception of a task or future is uncaught if nobody retrieves it. That is known when the object is
-destroyed, or else when the process or the run ends.
+destroyed, or else when the process or the run ends. asyncio keeps track of that itself. For the futures of
+thread pools, `_failed_futures` does.
 """
 
 import asyncio
-import concurrent.futures
+import concurrent.futures.thread
+import multiprocessing.pool
 import sys
 import traceback
 import weakref
-from collections.abc import Iterator
+from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
@@ -92,7 +94,13 @@ def tasks() -> weakref.WeakKeyDictionary[Any, None]:
 
 
 def _failed_futures() -> dict[Any, BaseException]:
+    """Create the mapping from the futures of threads to the exceptions that nobody has retrieved."""
     return {}
+
+
+def _heirs() -> weakref.WeakValueDictionary[int, Any]:
+    """Create the mapping with the asyncio futures that take over the exceptions of others, by their `id`."""
+    return weakref.WeakValueDictionary()
 
 
 class Task(asyncio.Task):  # type: ignore[type-arg]
@@ -105,11 +113,30 @@ class Task(asyncio.Task):  # type: ignore[type-arg]
 
 def report_unretrieved() -> None:
     """Record the exceptions of the current program's tasks and futures that nobody has asked for."""
-    failed = [task.exception() for task in list(own(tasks)) if task._log_traceback]
-    for error in (*failed, *own(_failed_futures).values()):
-        if error.__traceback__ is not None and not isinstance(error, SystemExit | KeyboardInterrupt):
-            report(error)
+    futures = [*own(tasks), *own(_heirs).values()]
+    failed = [(future, future._exception) for future in futures if future._log_traceback]
+    failed += own(_failed_futures).items()
     own(_failed_futures).clear()
+    in_delivery = _find_in_delivery(futures)
+    for future, error in failed:
+        if asyncio.isfuture(future):
+            future.exception()  # or it would be reported again when it is destroyed
+        is_exit = isinstance(error, SystemExit | KeyboardInterrupt | asyncio.CancelledError)
+        if error.__traceback__ is not None and not is_exit and id(future) not in in_delivery:
+            report(error)
+
+
+def _find_in_delivery(futures: list[Any]) -> set[int]:
+    """Return the `id` of each future that the running loops of these are about to pass to whoever awaits it.
+
+    A coroutine that makes a blocking call delays that, and the process may be killed in the meantime.
+    """
+    found: set[int] = set()
+    for loop in {id(future.get_loop()): future.get_loop() for future in futures}.values():
+        if loop.is_running():
+            for handle in loop._ready:
+                found.update(map(id, handle._args or ()))
+    return found
 
 
 def _call_exception_handler(
@@ -123,28 +150,104 @@ def _call_exception_handler(
     real(loop, context)
 
 
+def _watching(real: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a function whose result may be a future that takes over an exception, as that of `gather` does."""
+
+    def create(*args: Any, **kwargs: Any) -> Any:
+        future = real(*args, **kwargs)
+        if not isinstance(future, Task):
+            own(_heirs)[id(future)] = future
+        return future
+
+    return create
+
+
 def _set_exception(future: Any, error: Any, real: Any = concurrent.futures.Future.set_exception) -> None:
-    if error is not None:
+    if error is not None and not getattr(future, "_is_abandoned", False):
         own(_failed_futures)[future] = error
     real(future, error)
 
 
-def _retrieving(real: Any) -> Any:
-    def retrieve(future: Any, timeout: float | None = None) -> Any:
+def _forget(future: Any) -> None:
+    own(_failed_futures).pop(future, None)
+
+
+def _get_snapshot(future: Any, real: Any = concurrent.futures.Future._get_snapshot) -> Any:  # type: ignore[attr-defined]
+    """Return the state of a future to asyncio, whose own future takes over the exception."""
+    snapshot = real(future)
+    if future._exception is not None:
+        _forget(future)
+    return snapshot
+
+
+def _cancel(future: Any, real: Any = concurrent.futures.Future.cancel) -> Any:
+    # When one call of `Executor.map` fails, it raises that exception and cancels the other calls. The program
+    # has no way to retrieve their exceptions.
+    if sys.exception() is not None:
+        future._is_abandoned = True
+        _forget(future)
+    return real(future)
+
+
+def _setting(real: Callable[..., None]) -> Callable[..., None]:
+    """Wrap the method with which a `ThreadPool` of multiprocessing stores the outcome of a call."""
+
+    def store(result: Any, *outcome: Any) -> None:
+        real(result, *outcome)
+        if result.ready() and not result._success and result._error_callback is None:
+            own(_failed_futures)[result] = result._value
+
+    return store
+
+
+def _retrieving(real: Callable[..., Any]) -> Callable[..., Any]:
+    def retrieve(future: Any, *args: Any, **kwargs: Any) -> Any:
         try:
-            return real(future, timeout)
+            return real(future, *args, **kwargs)
         finally:
-            own(_failed_futures).pop(future, None)
+            _forget(future)
 
     return retrieve
 
 
+def _reporting(real: Callable[..., Any]) -> Callable[..., Any]:
+    """Wrap a function whose exceptions a thread pool only logs."""
+
+    def call(*args: Any) -> Any:
+        try:
+            return real(*args)
+        except Exception as error:
+            report(error)
+            raise
+
+    return call
+
+
 def install() -> None:
-    """Watch tasks, futures and the callbacks of event loops."""
+    """Watch tasks, futures, and the callbacks of event loops and thread pools."""
     Task.__module__ = "asyncio.tasks"
     patches.replace_attribute(asyncio.tasks, "Task", Task)
+    patches.replace_attribute(asyncio.tasks, "eager_task_factory", asyncio.create_eager_task_factory(Task))
     patch(asyncio.BaseEventLoop, "call_exception_handler", _call_exception_handler)
+    for name in ("gather", "shield", "wrap_future"):
+        patch(asyncio, name, _watching(getattr(asyncio, name)))
+
     future = concurrent.futures.Future
     patch(future, "set_exception", _set_exception)
-    patch(future, "result", _retrieving(future.result))
-    patch(future, "exception", _retrieving(future.exception))
+    patch(future, "cancel", _cancel)
+    for name in ("result", "exception"):
+        patch(future, name, _retrieving(getattr(future, name)))
+    patch(future, "_get_snapshot", _get_snapshot)
+    add_callback = future.add_done_callback
+    patch(future, "add_done_callback", lambda future, fn: add_callback(future, _reporting(fn)))
+    worker = concurrent.futures.thread.WorkerContext
+    patch(worker, "initialize", _reporting(worker.initialize))
+
+    for result in (multiprocessing.pool.ApplyResult, multiprocessing.pool.MapResult):
+        patch(result, "_set", _setting(vars(result)["_set"]))
+    for name in ("get", "successful"):
+        patch(
+            multiprocessing.pool.ApplyResult,
+            name,
+            _retrieving(getattr(multiprocessing.pool.ApplyResult, name)),
+        )
