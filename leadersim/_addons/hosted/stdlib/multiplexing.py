@@ -12,7 +12,7 @@ from functools import cached_property
 from operator import attrgetter
 from selectors import EVENT_READ as READ
 from selectors import EVENT_WRITE as WRITE
-from typing import Any, NoReturn
+from typing import Any
 
 from leadersim._addons.hosted import isolation
 from leadersim._addons.hosted.network import (
@@ -179,30 +179,12 @@ for _name in dir(Loop):
         setattr(Loop, _name, _refused(_name))
 
 
-class LoopPolicy:
-    """The event loop policy: at most one loop for each thread. It also replaces uvloop's policy."""
-
-    def get_event_loop(self) -> Any:
-        """Return the loop of the calling thread. The main thread gets one on demand."""
-        thread = threading.current_thread()
-        if getattr(thread, "event_loop", None) is None:
-            if thread is not threading.main_thread():
-                raise RuntimeError(f"There is no current event loop in thread {thread.name!r}.")
-            self.set_event_loop(self.new_event_loop())
-        return vars(thread)["event_loop"]
-
-    def set_event_loop(self, loop: Any) -> None:
-        """Set the loop of the calling thread."""
-        thread: Any = threading.current_thread()
-        thread.event_loop = loop
-
-    def new_event_loop(self) -> Any:
-        """Return a loop on simulated sockets."""
-        return Loop()
-
-    def get_child_watcher(self) -> NoReturn:
-        """Refuse, because there are no child processes."""
-        refuse("a subprocess", patches.ONE_PROCESS)
+def _confine_loops() -> None:
+    """Make asyncio's own policy create simulated loops, and remember one for each simulated thread."""
+    policy = vars(asyncio.unix_events)["_DefaultEventLoopPolicy"]
+    policy._loop_factory = Loop
+    # Its class was derived from the real `threading.local`, for which all greenlets are one thread.
+    policy._Local = type("_Local", (threading.local,), {"_loop": None})
 
 
 def install() -> None:
@@ -212,7 +194,6 @@ def install() -> None:
     patch(select, "epoll", Epoll)
     for name in ("DefaultSelector", "PollSelector", "SelectSelector", "EpollSelector"):
         replace_attribute(selectors, name, SocketSelector)
-    asyncio.events._event_loop_policy = LoopPolicy()  # type: ignore[attr-defined]
-    patch(asyncio, "set_event_loop_policy", lambda policy: None)
+    _confine_loops()
     replace_attribute(asyncio, "SelectorEventLoop", Loop)
     isolation.after_import["uvloop"] = [lambda uvloop: setattr(uvloop, "Loop", Loop)]
