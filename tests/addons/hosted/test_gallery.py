@@ -55,6 +55,23 @@ def test_a_library_survives_a_crash_a_stop_a_partition_and_a_pause(row: Row) -> 
         assert "exclusive_leadership" not in violated
 
 
+@pytest.mark.slow
+@pytest.mark.parametrize("row", ROWS, ids=lambda row: row.module)
+def test_each_service_elects_a_leader_and_catches_its_exceptions(row: Row) -> None:
+    """A new release of Python or of a library may break a service that the other tests leave out."""
+    run = leadersim.run(scenario(row, FAULTS["killed"] | {"at": "12s"}, duration_s=20))
+    violated = {record.property for record in run.records if type(record) is Violated}
+
+    assert len(run.leaderships) >= 1
+    assert "uncaught_exception" not in violated
+
+
+def test_each_service_is_in_the_table() -> None:
+    files = (ROOT / "validation" / "gallery").glob("*/*.py")
+
+    assert {f"{file.parent.name}.{file.stem}" for file in files} == {row.module for row in ROWS}
+
+
 def test_each_service_has_30_lines_at_most() -> None:
     """Less than that would make nobody write one."""
     for row in ROWS:
