@@ -12,6 +12,7 @@ from types import ModuleType
 
 from protocols.api import NodeId
 from protocols.common import tcp
+from sim.lazy_imports import resolve
 from sim.steps.execution import Execution, Step
 from sim.syntax.base import nearest
 
@@ -61,7 +62,7 @@ class KnownNames:
         if name in self._messages:
             return True
         return self._uses_tcp and any(
-            isinstance(vars(each).get(name), type) for each in (tcp, *self._modules())
+            isinstance(resolve(vars(each).get(name)), type) for each in (tcp, *self._modules())
         )
 
     def _modules(self) -> Iterator[ModuleType]:
