@@ -3,6 +3,7 @@
 import _thread
 import asyncio
 import concurrent.futures
+import concurrent.interpreters
 import datetime
 import hashlib
 import io
@@ -20,6 +21,7 @@ import socket
 import sqlite3
 import ssl
 import subprocess
+import sys
 import tempfile
 import threading
 import time
@@ -124,6 +126,10 @@ ANSWERED: dict[str, Callable[[], Any]] = {
     "ssl.RAND_bytes": lambda: ssl.RAND_bytes(8),
     "uuid1": uuid.uuid1,
     "uuid4": uuid.uuid4,
+    "uuid6": uuid.uuid6,
+    "uuid7": uuid.uuid7,
+    "uuid8": uuid.uuid8,
+    "random.binomialvariate": lambda: random.binomialvariate(10**6),
     "uuid.getnode": uuid.getnode,
     "hash of a text": lambda: hash("leader"),
     "set of texts": lambda: list({"a", "b", "c", "d", "e", "f", "g"}),
@@ -141,6 +147,7 @@ ANSWERED: dict[str, Callable[[], Any]] = {
     "getaddrinfo": lambda: socket.getaddrinfo("n1", 80),
     "gethostbyname": lambda: socket.gethostbyname("localhost"),
     "cpu_count": os.cpu_count,
+    "process_cpu_count": os.process_cpu_count,
     "processors of multiprocessing": multiprocessing.cpu_count,
     "getloadavg": os.getloadavg,
     "tempfile": tempfile.mkdtemp,
@@ -160,6 +167,15 @@ REFUSED: dict[str, Callable[[], Any]] = {
     "the target of a thread": lambda: in_a_thread(_thread.interrupt_main),
     "multiprocessing": lambda: multiprocessing.Process(target=print).start(),
     "a process pool": lambda: concurrent.futures.ProcessPoolExecutor().submit(print),
+    "a subinterpreter": lambda: concurrent.interpreters.create(),
+    "a pool of interpreters": lambda: concurrent.futures.InterpreterPoolExecutor().submit(abs, 1).result(),
+    "a thread of _thread": lambda: _thread.start_joinable_thread(int),
+    "the mode of lazy imports": lambda: sys.set_lazy_imports("normal"),
+    "a timerfd": lambda: os.timerfd_create(time.CLOCK_MONOTONIC),
+    "a terminal": lambda: os.posix_openpt(os.O_RDONLY),
+    # The real calls would do nothing with these arguments.
+    "setting a clock": lambda: time.clock_settime(time.CLOCK_MONOTONIC, 0),
+    "os.unshare": lambda: os.unshare(0),
     "os.kill": lambda: os.kill(1, signal.SIGTERM),
     "a write past the simulated files": lambda: io.FileIO("kept", "w"),
     "os.symlink": lambda: Path("kept").symlink_to("elsewhere"),

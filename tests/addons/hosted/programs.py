@@ -10,6 +10,7 @@ import asyncio
 import atexit
 import concurrent.futures
 import contextlib
+import contextvars
 import copy
 import ctypes
 import datetime
@@ -32,10 +33,14 @@ import threading
 import time
 import typing
 import uuid
+import warnings
 import weakref
 from collections.abc import Callable, Iterator
 from pathlib import Path
 from typing import Any
+
+lazy from tests.addons.hosted.lazily import missing
+lazy from tests.addons.hosted.lazily.slow import VALUE
 
 PROGRAMS: dict[str, Callable[[], Any]] = {}
 MOMENT, LONG = 0.1, 600
@@ -552,5 +557,193 @@ def a_process_can_look_at_itself() -> None:
     say(0 < logging.makeLogRecord({}).relativeCreated < 60_000)
 
 
+# What Python 3.13 to 3.15 added or changed ------------------------------------------------------
+
+
+@program
+def get_event_loop_creates_no_loop() -> None:
+    attempt(asyncio.get_event_loop)
+    loop = asyncio.new_event_loop()
+    asyncio.set_event_loop(loop)
+    say(asyncio.get_event_loop() is loop, loop.run_until_complete(asyncio.sleep(MOMENT, "slept")))
+    spawn(lambda: attempt(asyncio.get_event_loop)).join()
+    spawn(lambda: asyncio.run(asyncio.sleep(0))).join()
+    say(asyncio.get_event_loop() is loop)
+    attempt(asyncio.set_event_loop, "no loop")
+    asyncio.run(asyncio.sleep(0))
+    attempt(asyncio.get_event_loop)
+    asyncio.run(asyncio.sleep(MOMENT), loop_factory=asyncio.EventLoop)
+
+
+@program
+def own_policy_decides_about_event_loops() -> None:
+    warnings.simplefilter("ignore", DeprecationWarning)
+
+    class OnDemand(asyncio.DefaultEventLoopPolicy):
+        def get_event_loop(self) -> Any:
+            return self.new_event_loop()
+
+    asyncio.set_event_loop_policy(OnDemand())
+    say(asyncio.get_event_loop().run_until_complete(asyncio.sleep(MOMENT, "slept")))
+    asyncio.set_event_loop_policy(None)
+    attempt(asyncio.get_event_loop)
+
+
+@program
+def thread_runs_in_the_given_context() -> None:
+    name = contextvars.ContextVar("name", default="unset")
+    name.set("of main")
+    context = contextvars.copy_context()
+
+    def work() -> None:
+        say(name.get())
+        time.sleep(MOMENT)
+        name.set("of the thread")
+
+    for given in (None, context):
+        thread = threading.Thread(target=work, context=given)
+        thread.start()
+        thread.join()
+    say(name.get(), context[name])
+
+
+@program
+def threads_wait_for_one_lazy_import() -> None:
+    for thread in [spawn(lambda: attempt(lambda: VALUE)) for _ in range(3)]:
+        thread.join()
+    attempt(lambda: missing)
+
+
+LOCK_OF_THE_MODULE = threading.Lock()
+
+
+@program
+def lock_is_a_class() -> None:
+    reentrant = threading.RLock()
+    say(isinstance(threading.Lock(), threading.Lock), isinstance(LOCK_OF_THE_MODULE, threading.Lock))
+    say(isinstance(reentrant, threading.Lock | None), reentrant.locked())
+    with reentrant:
+        say(reentrant.locked())
+
+
+@program
+def threads_share_an_iterator() -> None:
+    def count() -> Iterator[int]:
+        for number in range(4):
+            time.sleep(MOMENT / 10)
+            yield number
+
+    numbers = threading.serialize_iterator(count())
+    taken: list[int] = []
+    for thread in [spawn(lambda: taken.extend(numbers)) for _ in range(2)]:
+        thread.join()
+    say(sorted(taken))
+
+
+@program
+def shutdown_of_a_queue_wakes_its_readers() -> None:
+    async def main() -> None:
+        jobs: asyncio.Queue[int] = asyncio.Queue()
+        asyncio.get_running_loop().call_later(MOMENT, jobs.shutdown)
+        await jobs.get()
+
+    jobs: queue.Queue[int] = queue.Queue()
+    later(jobs.shutdown)
+    attempt(jobs.get)
+    attempt(jobs.put, 1)
+    attempt(asyncio.run, main())
+
+
+@program
+def executor_maps_with_a_buffer() -> None:
+    numbers = iter(range(100))
+    with concurrent.futures.ThreadPoolExecutor(2) as pool:
+        results = pool.map(abs, numbers, buffersize=3)
+        say(next(results), next(results), next(numbers))
+
+
+@program
+def tasks_start_eagerly_and_know_who_awaits_them() -> None:
+    async def work(name: str, seconds: float) -> str:
+        say("started", name)
+        time.sleep(MOMENT / 10)
+        await asyncio.sleep(seconds)
+        say(name, "is awaited by", len(asyncio.capture_call_graph().awaited_by))
+        return name
+
+    async def main() -> None:
+        first = asyncio.create_task(work("first", 3 * MOMENT), eager_start=True)
+        asyncio.get_running_loop().set_task_factory(asyncio.eager_task_factory)
+        second = asyncio.create_task(work("second", 0))
+        say(isinstance(second, asyncio.Task), len(asyncio.all_tasks()))
+        async for task in asyncio.as_completed([first, second]):
+            say(task.result(), task is first)
+        async with asyncio.TaskGroup() as group:
+            group.create_task(work("cancelled", LONG))
+            group.cancel()
+        say("left the group")
+
+    asyncio.run(main())
+
+
+@program
+def server_closes_its_clients() -> None:
+    async def main() -> None:
+        accepted: asyncio.Queue[Any] = asyncio.Queue()
+        server = await asyncio.start_server(lambda _, writer: accepted.put_nowait(writer), "127.0.0.1", 0)
+        reader, writer = await asyncio.open_connection(*server.sockets[0].getsockname())
+        kept = await accepted.get()
+        server.close()
+        server.close_clients()
+        await server.wait_closed()
+        say(await reader.read(), kept.is_closing())
+        writer.close()
+
+    asyncio.run(main())
+
+
+@program
+def new_uuids_follow_the_clock() -> None:
+    for make in (uuid.uuid6, uuid.uuid7):
+        made = [make() for _ in range(50)]
+        say(made[0].version, made == sorted(set(made)))
+    say(abs(uuid.uuid7().time / 1e3 - time.time()) < 60, uuid.uuid8() != uuid.uuid8())
+    say(abs((uuid.uuid6().time - 0x01B21DD213814000) / 1e7 - time.time()) < 60)
+
+
+@program
+def readinto_waits_for_a_pipe() -> None:
+    reading, writing = os.pipe()
+    buffer = bytearray(4)
+    later(os.write, writing, b"xy")
+    attempt(os.readinto, reading, buffer)
+    os.set_blocking(reading, False)
+    attempt(os.readinto, reading, buffer)
+    say(buffer)
+
+
+@program
+def paths_copy_and_move() -> None:
+    with _in_a_new_folder():
+        Path("a").mkdir()
+        Path("a/state").write_text("one")
+        Path("a").copy("b", preserve_metadata=True)
+        Path("b/state").move_into(".")
+        say(Path("state").read_text(), Path("state").info.is_file(), Path("b/state").info.exists())
+        say(sorted((str(folder), sorted(names), files) for folder, names, files in Path().walk()))
+
+
+@program
+def environment_is_reloaded() -> None:
+    before = dict(os.environ)
+    os.putenv("ONLY_IN_C", "1")
+    os.reload_environ()
+    say(os.environ.pop("ONLY_IN_C"), dict(os.environ) == before)
+    os.environ.clear()
+    os.reload_environ()
+    say(dict(os.environ))
+
+
 if __name__ == "__main__":
+    sys.path.append(str(Path(__file__).parents[3]))  # for the lazy imports
     PROGRAMS[sys.argv[1]]()

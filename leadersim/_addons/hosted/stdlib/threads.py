@@ -1,6 +1,8 @@
 """Implements `threading` and `queue` on greenlets: blocking switches to another thread of the `Program`."""
 
+import _interpreters
 import _thread
+import contextvars
 import multiprocessing.context
 import multiprocessing.process
 import multiprocessing.synchronize
@@ -84,6 +86,10 @@ class PerProgramLock:
         self._make = make
         self._locks: dict[Any, Any] = {}
 
+    @property  # type: ignore[misc]
+    def __class__(self) -> type:
+        return self._kind  # for `isinstance(lock, threading.Lock)`
+
     def __getattr__(self, name: str) -> Any:
         getattr(self._kind, name)
         # Bound late, because a Condition keeps the methods of its lock.
@@ -116,12 +122,15 @@ def _start(thread: Any) -> None:
     if isinstance(program(), Program):  # otherwise the service is only being inspected
         # A refusal names this line if the thread runs no code of the user's, as in `Timer(1, os.system)`.
         thread._started_at = patches.caller() or getattr(_current_thread(), "_started_at", "")
+        if thread._context is None:
+            inherits = sys.flags.thread_inherit_context
+            thread._context = contextvars.copy_context() if inherits else contextvars.Context()
         program().start(thread, partial(_run, thread))
 
 
-def _run(thread: threading.Thread) -> None:
+def _run(thread: Any) -> None:
     try:
-        thread.run()
+        thread._context.run(thread.run)
     except BaseException as error:
         if not isinstance(error, SystemExit):
             uncaught.report(error)
@@ -196,7 +205,8 @@ def install() -> None:
     patches.patch(threading.Thread, "start", _start)
     patches.patch(threading.Thread, "join", _join)
     patches.patch(threading.Thread, "is_alive", _is_alive)
-    patches.refuse_calls(_thread, "start_new_thread", "use threading")
+    patches.refuse_calls(_thread, "start_new start_new_thread start_joinable_thread", "use threading")
+    patches.patch(_interpreters, "create", lambda *_, **__: patches.refuse("a subinterpreter", "use threads"))
     patches.refuse_calls(_thread, "interrupt_main", "use os.kill(os.getpid(), signal.SIGINT)")
     # multiprocessing's ThreadPool needs one of its locks, which within one process is an ordinary lock.
     patches.patch(multiprocessing.context.BaseContext, "Lock", lambda context: threading.Lock())

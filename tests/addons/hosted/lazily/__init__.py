@@ -1,0 +1,1 @@
+"""Modules that the programs of the tests import lazily."""
