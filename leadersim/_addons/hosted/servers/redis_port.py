@@ -22,6 +22,7 @@ VERSION = (7, 4)
 SENTINEL_PORT = 26379
 _NOT_SIMULATED = {
     "persistence": ("save", "bgsave", "lastsave"),
+    "replication": ("wait",),
     "changes of the configuration": ("config set",),
     "control of other clients": ("client pause", "client unpause", "client kill"),
 }
@@ -37,13 +38,13 @@ local function refusing(prefix, names)
 end
 redis.replicate_commands = function() return true end
 setmetatable(redis, {__index = refusing("redis.", [[
-    sha1hex set_repl acl_check_cmd breakpoint debug REDIS_VERSION REDIS_VERSION_NUM
+    set_repl acl_check_cmd breakpoint debug REDIS_VERSION REDIS_VERSION_NUM
     REPL_ALL REPL_AOF REPL_NONE REPL_REPLICA REPL_SLAVE]])})
 setmetatable(cjson, {__index = refusing("cjson.", [[
     new encode_sparse_array encode_max_depth decode_max_depth encode_number_precision encode_keep_buffer
     encode_invalid_numbers decode_invalid_numbers]])})
 setmetatable(_G, {
-    __index = refusing("", "bit cmsgpack struct"),
+    __index = refusing("", "cmsgpack struct"),
     __newindex = function() error('no new globals in a script') end,
 })
 """

@@ -34,9 +34,9 @@ SPEC = service(main, {name: getattr(servers, name) for name in ("etcd", "kuberne
     ("server", "sent", "named"),
     [
         ("redis", "Sentinel", "Sentinel"),
-        ("redis", "WAIT 1 0", "the command WAIT"),
+        ("redis", "WAIT 1 0", "WAIT"),
         ("redis", "CONFIG SET timeout 5", "CONFIG SET"),
-        ("redis", "EVAL return(redis.replicate_commands()and(redis.sha1hex('a'))) 0", "redis.sha1hex"),
+        ("redis", "EVAL return(redis.replicate_commands()and(redis.set_repl(0))) 0", "redis.set_repl"),
         ("redis", "EVAL pcall(function()return(cmsgpack)end) 0", "cmsgpack"),
         ("kubernetes", f"GET {LEASES}?watch=true ", "watches"),
         ("kubernetes", f"GET {LEASES}?labelSelector=a ", "labelSelector"),
