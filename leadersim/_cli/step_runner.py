@@ -77,18 +77,37 @@ class StepRunner:
         return worst(OF_VERDICT[status] for status in statuses)
 
 
-def replay_before_scenarios(paths: Sequence[Path], request: Request) -> dict[Path, Finding | None]:
-    """Replay each file once, and return for each the finding that it has not passed, or None."""
-    files = {path: load_step_file(path, request) for path in paths}
-    findings: dict[Path, Finding | None] = dict.fromkeys(files)
-    for path, file in files.items():
-        result = _replay(path, file, request, is_alone=False)
-        if not result.ok:
-            code = "step-file-failed" if result.status == "fail" else "step-file-inconclusive"
-            findings[path] = Finding(code, place=shortest(str(path)))
-    if not (request.quiet or request.as_json):
-        sys.stdout.write("\n")
-    return findings
+class StepsBesideScenarios:
+    """The step files of a request that also has scenarios, for whose verdict they count.
+
+    Attributes:
+        findings: Why each file has not passed, or None if it has. Until its replay, a file is inconclusive.
+    """
+
+    def __init__(self, paths: Sequence[Path], request: Request) -> None:
+        self._request = request
+        self._files = {path: load_step_file(path, request) for path in paths}
+        self.findings = {path: _judge(path, "inconclusive") for path in paths}
+
+    @property
+    def notices(self) -> list[Finding]:
+        """The findings of the files that have not passed."""
+        return [finding for finding in self.findings.values() if finding is not None]
+
+    def replay(self) -> None:
+        """Replay each file once."""
+        for path, file in self._files.items():
+            result = _replay(path, file, self._request, is_alone=False)
+            self.findings[path] = _judge(path, result.status)
+        if not (self._request.quiet or self._request.as_json):
+            sys.stdout.write("\n")
+
+
+def _judge(path: Path, status: str) -> Finding | None:
+    if status == "pass":
+        return None
+    code = "step-file-failed" if status == "fail" else "step-file-inconclusive"
+    return Finding(code, place=shortest(str(path)))
 
 
 def _replay(path: Path, file: StepFile, request: Request, is_alone: bool) -> Replay:

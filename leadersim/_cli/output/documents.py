@@ -4,6 +4,7 @@ from __future__ import annotations
 
 from collections.abc import Iterator, Sequence
 from contextlib import contextmanager
+from dataclasses import replace
 from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -102,10 +103,21 @@ def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
 
 
 def write_answers(out: Path, answers: Sequence[Answer]) -> None:
-    """Write answers as a page or as Markdown, depending on the suffix."""
+    """Write answers as a page or as Markdown, depending on the suffix.
+
+    The first answer has the verdict on the whole. Unless that passes, no later part says PASSED, or it might
+    be the last word.
+    """
     from analysis.render import html, markdown
 
+    whole, *parts = answers
+    if not _has_passed(whole):
+        answers = [whole, *(replace(part, conclusion=None) if _has_passed(part) else part for part in parts)]
     if out.suffix.lower() == ".html":
         write_text(out, html.page(answers))
     else:
         write_text(out, "\n".join(map(markdown.render, answers)))
+
+
+def _has_passed(answer: Answer) -> bool:
+    return answer.conclusion is not None and answer.conclusion.status == "pass"

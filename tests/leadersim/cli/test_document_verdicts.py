@@ -1,6 +1,7 @@
 """Every document and folder has the verdict of the command that wrote it, and never that of an older one."""
 
 import re
+import shutil
 from pathlib import Path
 from unittest.mock import Mock
 
@@ -9,7 +10,7 @@ import pytest
 import leadersim
 from leadersim._cli import status
 from leadersim._run.single import Determinism
-from sim.errors import BusyLoop
+from sim.errors import BusyLoop, TraceError
 from tests.mutants.subtle import SUBTLE
 from tests.support.paths import ROOT
 
@@ -51,8 +52,9 @@ def test_a_scenario_that_raises_is_not_left_out(monkeypatch):
 def test_markdown_of_several_scenarios_begins_with_the_worst_verdict():
     Path("b.yaml").write_text("{duration: 2s, protocol: raft, expect: {leader_changes: 9}}")
 
-    assert status(["run", "a.yaml", "b.yaml", *OUTS]) == 1
+    assert status(["run", "b.yaml", "a.yaml", *OUTS]) == 1
     assert first_verdicts() == ["FAILED", "FAILED"]
+    assert "PASSED" not in Path("out.md").read_text("utf-8")
 
 
 @pytest.mark.parametrize("scenarios", ["a.yaml", "a.yaml b.yaml"])
@@ -88,6 +90,42 @@ def test_a_folder_passes_once_its_step_file_does():
 
     assert status(["run", "bug.yaml", "a.yaml", "-o", "out"]) == 0
     assert leadersim.read("out").ok
+
+
+@pytest.mark.parametrize("options", ["", "--seeds 2 --jobs 1 --resume"])
+def test_a_command_that_dies_in_a_step_file_leaves_no_pass(options, monkeypatch):
+    command = ["run", "fine.yaml", "a.yaml", *options.split(), "-o", "out", "-o", "out.md"]
+    assert status(command) == 0
+    assert leadersim.read("out").ok
+    monkeypatch.setattr("leadersim._cli.step_runner.Replayer", Mock(side_effect=GeneratorExit()))
+
+    with pytest.raises(GeneratorExit):  # like SIGKILL, nothing catches it
+        status(command)
+
+    assert leadersim.read("out").status == "inconclusive"
+    assert not Path("out.md").exists()
+
+
+@pytest.mark.parametrize("other", ["failing.yaml", "vacuous.yaml"])
+@pytest.mark.parametrize("options", ["", "--seeds 2 --jobs 1"])
+def test_a_result_that_is_copied_into_a_folder_of_runs_does_not_hide_them(other, options):
+    Path("failing.yaml").write_text("{duration: 2s, protocol: raft, expect: {leader_changes: 9}}")
+    status(["run", "a.yaml", other, "-o", "out"])
+    shutil.rmtree("out/a-raft-1")
+    status(["run", "a.yaml", *options.split(), "-o", "passing"])
+    leadersim.run("failing.yaml").write("passing/worst-1")
+    assert leadersim.read("passing").ok
+    shutil.copytree("passing", "out", dirs_exist_ok=True)
+
+    with pytest.raises(TraceError, match="would be left out"):
+        leadersim.read("out")
+
+
+def test_explain_needs_no_trust_for_data_beside_its_scenario():
+    Path("ms.csv").write_text("rtt_ms\n1\n2\n")
+    Path("a.yaml").write_text("{duration: 2s, protocol: raft, network: {latency: {empirical: ms.csv}}}")
+
+    assert status(["explain", "a.yaml", "--jobs", "1"]) == 3  # nothing to explain
 
 
 def test_a_document_of_step_files_begins_with_the_worst_verdict():
