@@ -1,5 +1,6 @@
 """Every document and folder has the verdict of the command that wrote it, and never that of an older one."""
 
+import json
 import re
 import shutil
 from pathlib import Path
@@ -47,6 +48,35 @@ def test_a_scenario_that_raises_is_not_left_out(monkeypatch):
     assert first_verdicts() == ["FAILED", "FAILED"]
     assert "stuck in b" in Path("out.md").read_text("utf-8")
     assert leadersim.read("out").runs["verdict"].tolist() == ["pass", "fail"]
+
+
+@pytest.mark.parametrize(
+    ("error", "verdict"), [(BusyLoop("stuck"), "fail"), (KeyboardInterrupt(), "inconclusive")]
+)
+def test_json_has_a_line_for_a_scenario_without_a_result(error, verdict, monkeypatch, capsys):
+    monkeypatch.setattr("leadersim._run.single.run", Mock(side_effect=[leadersim.run("a.yaml"), error]))
+    status(["run", "a.yaml", "b.yaml", "--json"])
+
+    lines = map(json.loads, capsys.readouterr().out.splitlines())
+    assert [(line["scenario"], line["verdict"]) for line in lines] == [("a", "pass"), ("b", verdict)]
+
+
+def test_a_sweep_that_is_interrupted_as_it_resumes_reports_its_saved_runs(monkeypatch):
+    status(["run", "a.yaml", "--seeds", "2", "--jobs", "1", "-o", "out"])
+    monkeypatch.setattr("leadersim._sweep.planning.run_chunk", Mock(side_effect=KeyboardInterrupt()))
+
+    assert status(["run", "a.yaml", "--seeds", "4", "--jobs", "1", "--resume", "-o", "out", *OUTS]) == 130
+    assert first_verdicts() == ["NOT FINISHED", "NOT FINISHED"]
+    assert "2 of 4" in Path("out.md").read_text("utf-8")
+
+
+def test_a_sweep_that_is_saved_again_is_still_compared_with_itself():
+    leadersim.sweep("a.yaml", seeds=2, jobs=1, out="main")
+    leadersim.read("main").save("copy")
+
+    assert "compared with itself" in " ".join(
+        str(leadersim.read("main", "copy", require=["downtime <= +1s"])).split()
+    )
 
 
 def test_markdown_of_several_scenarios_begins_with_the_worst_verdict():

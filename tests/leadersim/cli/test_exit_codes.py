@@ -129,7 +129,8 @@ def test_interruption_leaves_whole_json_lines(monkeypatch: pytest.MonkeyPatch, c
     install(monkeypatch, by_seed(passing, interrupt), toys(2))
 
     assert status(words("run toy --json")) == 130
-    assert [json.loads(line)["seed"] for line in capsys.readouterr().out.splitlines()] == [0]
+    lines = map(json.loads, capsys.readouterr().out.splitlines())
+    assert [(line["seed"], line["verdict"]) for line in lines] == [(0, "pass"), (1, "inconclusive")]
 
 
 def test_an_interruption_outside_a_run_exits_with_130(
