@@ -19,10 +19,10 @@ class NeverRuns(TypeError):
     """Some of the user's code would never run. The engines report this as invalid input."""
 
 
-def check_callback(callback: object) -> None:
+def check_callback(callback: object, advice: str = SEQUENTIAL_CODE) -> None:
     """Raise `NeverRuns` if calling a function would not run its body."""
     if code := find_deferred(callback):
-        raise _refuse(code, SEQUENTIAL_CODE)
+        raise _refuse(code, advice)
 
 
 def check_result(result: object, advice: str = SEQUENTIAL_CODE) -> None:

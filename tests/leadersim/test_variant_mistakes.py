@@ -151,3 +151,31 @@ def test_the_fuzzer_keeps_the_counterexample_and_names_the_module() -> None:
 
     assert found.status == "fail"
     assert f"your module {__name__}" in found.findings[0].fields["message"]
+
+
+async def coroutine(self, *arguments):
+    return False
+
+
+def generator(self, *arguments):
+    yield
+
+
+async def async_generator(self, *arguments):
+    yield
+
+
+@pytest.mark.parametrize(
+    ("parent", "name", "override"),
+    [
+        (RaftServer, "may_vote_for", coroutine),
+        (RaftServer, "may_vote_for", generator),
+        (RaftServer, "on_role_change", generator),
+        (LeaseContender, "rest", coroutine),
+        (LeaseContender, "keep", coroutine),
+        (ZooKeeperRecipe, "confirm", async_generator),
+    ],
+)
+def test_an_override_whose_body_would_never_run_is_refused_with_its_line(parent, name, override):
+    with pytest.raises(UserError, match=f"mistakes.py:{override.__code__.co_firstlineno}: .* never run"):
+        type("Mine", (parent,), {name: override})
