@@ -207,6 +207,18 @@ def define():
 
 SPEC = replace(lease.SPEC, parameters=define())
 """,
+    "sentinels": """
+UNSET = sentinel("UNSET")
+
+class Contender(lease.Contender):
+    ABSENT = sentinel("Contender.ABSENT", repr="<absent>")
+
+    def start(self, delay=UNSET):
+        assert delay is UNSET and repr(self.ABSENT) == "<absent>"
+        super().start()
+
+SPEC = spec_of(Contender)
+""",
     "lazy imports": """
 lazy from absent import debug
 lazy from helpers import double
@@ -241,3 +253,21 @@ def test_workers_run_the_code_of_a_script(python, name):
     done = python(f"scenario = '04-lease'\n{SWEPT[name]}{SWEEP}", "mine.py")
 
     assert (done.stdout, done.stderr) == ("4 True\n", "")
+
+
+SENTINEL_IN_MEASURE = """
+import pickle
+UNSET = sentinel("UNSET")
+
+def measure(result, scale=UNSET):
+    return pickle.loads(pickle.dumps(scale)) is UNSET
+
+swept = leadersim.sweep({"duration": "1s", "protocol": "raft"}, seeds=2, jobs=2, measure={"same": measure})
+print(swept.runs["same"].sum())
+"""
+
+
+def test_measure_may_use_a_sentinel_of_the_script(python):
+    done = python(SENTINEL_IN_MEASURE, "mine.py")
+
+    assert (done.stdout, done.stderr) == ("2.0\n", "")
