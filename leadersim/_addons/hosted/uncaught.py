@@ -10,13 +10,14 @@ import concurrent.futures.thread
 import multiprocessing.pool
 import sys
 import traceback
+import warnings
 import weakref
 from collections.abc import Callable, Iterator
 from contextlib import contextmanager
 from typing import Any
 
 from leadersim._addons.hosted.isolation import Missing
-from leadersim._addons.hosted.scheduler import program
+from leadersim._addons.hosted.scheduler import Program, program
 from leadersim._addons.hosted.stdlib import patches
 from leadersim._addons.hosted.stdlib.patches import own, patch
 from sim.errors import one_line
@@ -83,6 +84,36 @@ def reported() -> Iterator[None]:
     except BaseException as error:
         report(error)
         traceback.print_exc()
+
+
+# What Python only prints ------------------------------------------------------------------------
+
+
+def _report_printed(error: BaseException, frames: Any = None) -> None:
+    """Record an exception that Python prints and ignores. It affects neither the run nor its digest."""
+    owner = patches.current
+    if not isinstance(owner, Program) or owner.exited or owner.service.is_server:
+        return
+    node = owner.host._node
+    name, message = describe(error)
+    place, text = locate(error, frames)
+    node.trace.add_observation(
+        ProcessRaised(node.now, node.name, name, message, text, place=place or "its start", caught=True)
+    )
+
+
+def _on_unraisable(unraisable: Any, real: Any = sys.unraisablehook) -> None:
+    if unraisable.exc_value is not None:
+        _report_printed(unraisable.exc_value)
+    real(unraisable)
+
+
+def _show_warning(warning: Any, real: Any = warnings._showwarnmsg_impl) -> None:  # type: ignore[attr-defined]
+    if warning.category is RuntimeWarning and "was never awaited" in str(warning.message):
+        with patches.running(None):
+            frames = [each for each in traceback.extract_stack() if each.filename == warning.filename]
+        _report_printed(warning.message, frames)
+    real(warning)
 
 
 # Tasks and futures ------------------------------------------------------------------------------
@@ -224,7 +255,10 @@ def _reporting(real: Callable[..., Any]) -> Callable[..., Any]:
 
 
 def install() -> None:
-    """Watch tasks, futures, and the callbacks of event loops and thread pools."""
+    """Watch tasks, futures, the callbacks of event loops and thread pools, and what Python only prints."""
+    patch(sys, "unraisablehook", _on_unraisable)
+    patch(warnings, "_showwarnmsg_impl", _show_warning)
+
     Task.__module__ = "asyncio.tasks"
     patches.replace_attribute(asyncio.tasks, "Task", Task)
     patches.replace_attribute(asyncio.tasks, "eager_task_factory", asyncio.create_eager_task_factory(Task))

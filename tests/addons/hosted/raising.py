@@ -4,6 +4,8 @@ import asyncio
 import concurrent.futures
 import threading
 import time
+import warnings
+import weakref
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import suppress
 from multiprocessing.pool import ThreadPool
@@ -161,9 +163,29 @@ async def in_a_pool_of_multiprocessing():
     held[0].apply_async(fail)
 
 
+# Python at most prints the mistakes of these programs.
+
+
+async def doing_nothing():
+    pass
+
+
+async def never_awaiting():
+    doing_nothing()
+
+
+async def never_awaiting_quietly():
+    warnings.simplefilter("ignore")
+    doing_nothing()
+
+
+async def in_a_finalizer():
+    weakref.finalize(set(), lambda: {}["missing"])
+
+
 async def main(program: str = "") -> None:
     leading(lambda: True)
-    await (CAUGHT | UNCAUGHT)[program]()
+    await globals()[program]()
     await asyncio.sleep(FOREVER)
 
 
