@@ -7,7 +7,7 @@ from analysis.render import Finding, Severity
 from analysis.result import Result
 from leadersim._cases.editing import Case
 from leadersim._explain.failure import FailureSignature
-from leadersim._run.single import rerun
+from leadersim._run.single import run_as_written
 
 WEAK_SCENARIO = (
     "fault-without-effect",
@@ -39,7 +39,7 @@ def _run_if_advisable(signature: FailureSignature, tolerated: Collection[str], c
     """Run a test case, and return the result unless something in it speaks against its settings."""
     if signature.is_guaranteed and not signature.is_absent(case):
         return None
-    result = rerun(case, case["seed"], "digest")
+    result = run_as_written(case, case["seed"])
     if not signature.is_guaranteed and signature.find_in(result) is not None:
         return None
     findings = _list_findings_without_allowances(result)

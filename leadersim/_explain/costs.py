@@ -7,7 +7,7 @@ from analysis.render.downtime import NOTABLE
 from analysis.result import Result
 from leadersim._explain.mitigations import UNKNOWN_COST, Mitigation
 from leadersim._run.loading import load
-from leadersim._run.single import run
+from leadersim._run.single import run_as_written
 from leadersim._run.trials import deposing_ns, median_failover_s
 from protocols.api import SECOND
 from sim.scenario import Scenario
@@ -18,8 +18,8 @@ def measure_costs(mitigation: Mitigation, scenario: Scenario) -> Mitigation:
     changed = load(scenario, mitigation.settings)
     mitigation = _with_cost_of_timeouts(mitigation, scenario, changed)
     try:
-        before = run(scenario, seed=scenario.seed)
-        after = run(changed, seed=scenario.seed)
+        before = run_as_written(scenario, seed=scenario.seed)
+        after = run_as_written(changed, seed=scenario.seed)
     except Exception:  # the protocol raises, so there is no whole run to compare with
         return mitigation
     remaining = tuple(finding.title for finding in after.findings if finding.verdict == "fail")
