@@ -12,10 +12,13 @@ downtime, and an outage of 25 s must fail that wherever it begins:
 """
 
 from dataclasses import replace
+from itertools import pairwise
 from typing import NamedTuple
 
+from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.distribution import Observed
 from analysis.measures.facts import Facts
+from analysis.measures.outages import find_surplus_between
 from analysis.measures.timeline import overlap_ns
 from protocols.api import SECOND
 
@@ -39,10 +42,29 @@ def add_overrun(facts: Facts, name: str, observed: Observed) -> CheckedValue:
 def _add_downtime(facts: Facts, name: str) -> CheckedValue:
     # The sum is of nanoseconds, so that rounding cannot make a limit depend on where the `duration` falls.
     after_end_ns = facts.downtime_after_end_ns
+    if name == "availability":
+        after_end_ns -= _measure_earlier_surplus_ns(facts)
     whole = replace(facts.availability, downtime_ns=facts.availability.downtime_ns + after_end_ns)
     if name == "downtime":
         return CheckedValue(Observed(whole.downtime_ns / SECOND, facts.ends_in_outage), after_end_ns / SECOND)
     return CheckedValue(Observed(max(0, whole.fraction or 0)), after_end_ns / SECOND)
+
+
+def _measure_earlier_surplus_ns(facts: Facts) -> int:
+    """Return the steady harm beyond one `duration` that came before the last change of the faults.
+
+    Six minutes of packet loss at 94% are 22 s of downtime, and a limit on the downtime counts all of it. But
+    as a share of a scenario of 60 s, they are still 94%, and not 63%.
+    """
+    timeline = facts.timeline
+    edges_ns = {0, *(edge_ns for span in facts.faults for edge_ns in (span.from_ns, span.to_ns))}
+    changes_ns = sorted(edge_ns for edge_ns in edges_ns if edge_ns <= timeline.faults_changed_ns)
+    surplus_ns = 0
+    for from_ns, to_ns in pairwise(changes_ns):
+        if to_ns - from_ns > facts.start.duration_ns:
+            for period in find_surplus_between(facts.start, timeline, from_ns, to_ns):
+                surplus_ns += measure_downtime_ns(timeline, *period)
+    return surplus_ns
 
 
 def _add_split_brain(facts: Facts) -> CheckedValue:
