@@ -72,6 +72,11 @@ def test_a_function_within_a_function_is_refused() -> None:
         leadersim.service(inner)
 
 
+def test_a_bound_method_is_refused() -> None:
+    with pytest.raises(UserError, match="top-level function"):
+        leadersim.service(Path().cwd)
+
+
 def test_without_greenlet_it_says_what_to_install(monkeypatch: pytest.MonkeyPatch) -> None:
     """A plain install has no greenlet, and needs none for anything else."""
     monkeypatch.setattr(

@@ -1,6 +1,7 @@
 """The clients: open loop, retries, hints, refusals, deadlines, and what they may say for certain."""
 
 from dataclasses import dataclass, replace
+from functools import partial
 from typing import Any
 
 import pytest
@@ -347,3 +348,8 @@ def test_sleep_refuses_seconds_but_wait_accepts_any_delay() -> None:
     assert run_with(sleeps=False).metrics["operations.ok"]
     with pytest.raises(UserError, match=r"test_client.py:\d+: client.sleep\(2\) would wait for only 2 ns"):
         run_with(sleeps=True)
+
+
+def test_a_workload_without_a_name_is_refused():
+    with pytest.raises(UserError, match="found a partial, expected a function"):
+        workload(partial(print), Parameters)
