@@ -3,18 +3,16 @@
 import org.apache.zookeeper.Watcher.Event.KeeperState;
 import org.apache.zookeeper.ZooKeeper;
 
-public class Sessions {
-    // The arguments are the servers, the session timeout in seconds, and the number of clients.
-    public static void main(String[] arguments) throws Exception {
-        int timeoutMs = 1000 * Integer.parseInt(arguments[1]);
-        for (int number = 0; number < Integer.parseInt(arguments[2]); number++) {
-            int client = number;
-            new ZooKeeper(arguments[0], timeoutMs, event -> {
-                if (event.getState() == KeeperState.SyncConnected || event.getState() == KeeperState.Expired) {
-                    System.out.println(client + " " + event.getState());
-                }
-            });
-        }
-        Thread.currentThread().join();
+// The arguments are the servers, the session timeout in seconds, and the number of clients.
+void main(String[] arguments) throws Exception {
+    int timeoutMs = 1000 * Integer.parseInt(arguments[1]);
+    for (int number = 0; number < Integer.parseInt(arguments[2]); number++) {
+        int client = number;
+        new ZooKeeper(arguments[0], timeoutMs, event -> {
+            if (event.getState() == KeeperState.SyncConnected || event.getState() == KeeperState.Expired) {
+                IO.println(client + " " + event.getState());
+            }
+        });
     }
+    Thread.currentThread().join();
 }

@@ -2,10 +2,10 @@
 
 python -m validation.calibration.measure_curator_outage TRIALS JAR_FOLDER > curator_outage.csv
 
-It needs a JDK and kazoo. The folder has the jars of curator-recipes 5.9.0 and its dependencies, which include
-ZooKeeper 3.9.3, and those of metrics-core and snappy-java. Two contenders have sessions of 10 s. A row has
-the seconds from the fault until the server answered again and until a contender led, and whether the first
-znode was then still the same.
+It needs JDK 25 and kazoo. The folder has the jars of curator-recipes 5.9.0 and its dependencies, which
+include ZooKeeper 3.9.3, and those of metrics-core and snappy-java. Two contenders have sessions of 10 s. A
+row has the seconds from the fault until the server answered again and until a contender led, and whether the
+first znode was then still the same.
 """
 
 import asyncio

@@ -2,7 +2,7 @@
 
 python -m validation.calibration.measure_deleted_lock TRIALS CURATOR_FOLDER > deleted_lock.csv
 
-It needs Debian's etcd-server, etcd-client, zookeeper and default-jdk, and kazoo. The folder has the jars
+It needs Debian's etcd-server, etcd-client and zookeeper, JDK 25, and kazoo. The folder has the jars
 curator-client, curator-framework and curator-recipes. In each trial three contenders queue up at one server,
 and one of three things is deleted: the place of the `leader`, those of `all`, or that of the first `waiter`,
 after which the leader goes away. A row has the seconds from the deletion until the old leader stopped and

@@ -2,10 +2,10 @@
 
 python -m validation.calibration.measure_zookeeper_sessions TRIALS JAR_FOLDER > zookeeper_sessions.csv
 
-It needs a JDK. The folder has the jars of ZooKeeper 3.9.5 and its dependencies, and those of metrics-core and
-snappy-java. Five Java clients have sessions of 10 s, and the tick is 500 ms. A row is one client. Its session
-is "given up" if the client reported it expired during the outage, "expired" if it did so afterwards, and
-otherwise "kept". `after_s` is the time from the fault until that report, or until the client reconnected.
+It needs JDK 25. The folder has the jars of ZooKeeper 3.9.5 and its dependencies, and those of metrics-core
+and snappy-java. Five Java clients have sessions of 10 s, and the tick is 500 ms. A row is one client. Its
+session is "given up" if the client reported it expired during the outage, "expired" if it did so afterwards,
+and otherwise "kept". `after_s` is the time from the fault until that report, or until the client reconnected.
 """
 
 import asyncio

@@ -4,17 +4,7 @@
 //
 // It prints a line when it gains or loses the leadership, in the format of lease_contender.py.
 
-import java.io.BufferedReader;
-import java.io.IOException;
-import java.io.InputStreamReader;
-import java.net.ServerSocket;
-import java.net.Socket;
-import java.util.Map;
-import java.util.concurrent.ConcurrentHashMap;
-import java.util.concurrent.Executors;
-import java.util.concurrent.ScheduledExecutorService;
-import java.util.concurrent.TimeUnit;
-import java.util.function.Consumer;
+import module java.base;
 import org.apache.curator.framework.CuratorFramework;
 import org.apache.curator.framework.CuratorFrameworkFactory;
 import org.apache.curator.framework.recipes.leader.LeaderLatch;
@@ -95,7 +85,7 @@ public class Contender implements LeaderLatchListener {
     }
 
     static void report(String state) {
-        System.out.println(System.currentTimeMillis() / 1000.0 + " " + state);
+        IO.println(System.currentTimeMillis() / 1000.0 + " " + state);
     }
 
     // Passes each line from the socket to the handler, in a new thread.
