@@ -80,13 +80,13 @@ def test_the_model_releases_the_lease_of_a_successor_unless_it_has_the_fix() -> 
     assert run_model(SUCCESSOR, release_checks_holder=True) == Seeds([], [])
 
 
-def test_the_conformance_suite_reaches_that_bug() -> None:
-    """The successor loses its leadership too, but only with ReleaseOnCancel."""
-    for releases, most_lost in ((False, 1), (True, 2)):
-        settings = CLIENT_GO.defaults | {"release_on_cancel": releases}
-        runs = recorded_outcomes(Combination(CLIENT_GO, "pause in a renewal", settings))
+def test_the_client_go_of_the_conformance_suite_has_that_fix() -> None:
+    """Only the paused leader loses its leadership. With the bug, its successor sometimes does too."""
+    settings = CLIENT_GO.defaults | {"release_on_cancel": True}
 
-        assert max(run.lost for run in runs) == most_lost
+    runs = recorded_outcomes(Combination(CLIENT_GO, "pause in a renewal", settings))
+
+    assert max(run.lost for run in runs) == 1
 
 
 @pytest.fixture

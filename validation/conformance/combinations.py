@@ -282,6 +282,12 @@ def _draw_client_go(random: Random) -> Settings:
     }
 
 
+def _client_go_model(settings: Settings) -> dict[str, Any]:
+    """Return the model with the fix of client-go 0.38, which it does not have by default."""
+    fix = {"release_checks_holder": True} if settings["release_on_cancel"] else {}
+    return {"name": "kubernetes", **_written(settings), **fix}
+
+
 CLIENT_GO = Library(
     "client-go",
     "clientgo",
@@ -295,7 +301,7 @@ CLIENT_GO = Library(
     _draw_client_go,
     _lease,
     lambda settings: max(4 * settings["retry_period"], 4000),
-    lambda settings: {"name": "kubernetes", **_written(settings)},
+    _client_go_model,
     (
         ("graceful stop", {"release_on_cancel": True}),
         ("leader partitioned", {"release_on_cancel": True}),
