@@ -35,7 +35,7 @@ FAULTS = {
     "server": "SIGKILL to the leader of the servers",
     "quorum": "SIGKILL to all servers but the leader",
 }
-API = "github.com/hashicorp/consul/api@v1.32.0"
+API = "github.com/hashicorp/consul/api/v2@v2.0.0"
 GROUP = 60000
 """Plus its number, the group ID of an agent. iptables recognises the agent's outgoing connections by it."""
 
