@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use std::collections::HashMap;
-use std::io::{stdin, stdout, Write};
+use std::io::{Write, stdin, stdout};
 
 /// One process of a node.
 pub trait Server {

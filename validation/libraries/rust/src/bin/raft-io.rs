@@ -1,8 +1,8 @@
 //! The adapter of raft-io.
 
-use adapters::{list, number, serve, text, Random, Server};
+use adapters::{Random, Server, list, number, serve, text};
 use raft_io::*;
-use serde_json::{from_value, json, Value};
+use serde_json::{Value, from_value, json};
 use std::cell::RefCell;
 
 /// The library's shortest election timeout lasts for this many ticks.

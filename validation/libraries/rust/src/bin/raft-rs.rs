@@ -1,11 +1,11 @@
 //! The adapter of TiKV's raft-rs.
 
-use adapters::{list, number, serve, text, Random, Server};
+use adapters::{Random, Server, list, number, serve, text};
 use protobuf::ProtobufEnum;
+use raft::StateRole;
 use raft::prelude::{Config, Entry, Message, MessageType, RawNode};
 use raft::storage::MemStorage;
-use raft::StateRole;
-use serde_json::{json, Value};
+use serde_json::{Value, json};
 
 /// An election timeout lasts for this many ticks, and a heartbeat interval for one.
 const ELECTION_TICKS: u64 = 10;
