@@ -19,11 +19,24 @@ class Difference(NamedTuple):
     experiment: dict[str, Any]
 
 
-KNOWN: dict[str, Difference] = {}
-"""The explained differences, by the name of their combination."""
-UNEXPLAINED = {
-    "etcd-raft: graceful stop, default": ("p90 failover",),
+INSTANT_DISK = {"disk": {"fsync": "0s"}}
+KNOWN = {
+    "hashicorp-raft: graceful stop, leadership_transfer=true": Difference(
+        ("median failover",),
+        "The handover takes about 2 ms longer in the library, which saves a new term and a vote in three "
+        "writes, where the model needs fewer. The difference disappears if an fsync takes no time.",
+        INSTANT_DISK,
+    ),
+    "etcd-raft: graceful stop, default": Difference(
+        ("median failover",),
+        "The handover takes about 1 ms longer in the library, because our program finishes each write before "
+        "it sends a message. The model's candidate requests votes while it is still writing its own. The "
+        "difference disappears if an fsync takes no time.",
+        INSTANT_DISK,
+    ),
 }
+"""The explained differences, by the name of their combination."""
+UNEXPLAINED: dict[str, tuple[str, ...]] = {}
 """The measures that differ for a reason that no experiment has confirmed; see validation/comparisons.md."""
 
 
