@@ -129,9 +129,9 @@ def _failed_futures() -> dict[Any, BaseException]:
     return {}
 
 
-def _heirs() -> weakref.WeakValueDictionary[int, Any]:
-    """Create the mapping with the asyncio futures that take over the exceptions of others, by their `id`."""
-    return weakref.WeakValueDictionary()
+def _heirs() -> weakref.WeakKeyDictionary[Any, None]:
+    """Create the mapping whose keys are the asyncio futures that take over the exceptions of others."""
+    return weakref.WeakKeyDictionary()
 
 
 class Task(asyncio.Task):  # type: ignore[type-arg]
@@ -144,7 +144,7 @@ class Task(asyncio.Task):  # type: ignore[type-arg]
 
 def report_unretrieved() -> None:
     """Record the exceptions of the current program's tasks and futures that nobody has asked for."""
-    futures = [*own(tasks), *own(_heirs).values()]
+    futures = [*own(tasks), *own(_heirs)]
     failed = [(future, future._exception) for future in futures if future._log_traceback]
     failed += own(_failed_futures).items()
     own(_failed_futures).clear()
@@ -153,20 +153,21 @@ def report_unretrieved() -> None:
         if asyncio.isfuture(future):
             future.exception()  # or it would be reported again when it is destroyed
         is_exit = isinstance(error, SystemExit | KeyboardInterrupt | asyncio.CancelledError)
-        if error.__traceback__ is not None and not is_exit and id(future) not in in_delivery:
+        is_in_delivery = any(each is future for each in in_delivery)
+        if error.__traceback__ is not None and not is_exit and not is_in_delivery:
             report(error)
 
 
-def _find_in_delivery(futures: list[Any]) -> set[int]:
-    """Return the `id` of each future that the running loops of these are about to pass to whoever awaits it.
+def _find_in_delivery(futures: list[Any]) -> list[object]:
+    """Return what the running loops of these futures are about to pass to whoever awaits it.
 
     A coroutine that makes a blocking call delays that, and the process may be killed in the meantime.
     """
-    found: set[int] = set()
-    for loop in {id(future.get_loop()): future.get_loop() for future in futures}.values():
+    found: list[object] = []
+    for loop in dict.fromkeys(future.get_loop() for future in futures):
         if loop.is_running():
             for handle in loop._ready:
-                found.update(map(id, handle._args or ()))
+                found += handle._args or ()
     return found
 
 
@@ -187,7 +188,7 @@ def _watching(real: Callable[..., Any]) -> Callable[..., Any]:
     def create(*args: Any, **kwargs: Any) -> Any:
         future = real(*args, **kwargs)
         if not isinstance(future, Task):
-            own(_heirs)[id(future)] = future
+            own(_heirs)[future] = None
         return future
 
     return create

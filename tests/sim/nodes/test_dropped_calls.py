@@ -71,7 +71,7 @@ class ExtendsMixin(DropsParent, LeaseContender):
         yield from super().rest(length_ns)
 
 
-class CallsHelper(LeaseContender):
+class CallsFunction(LeaseContender):
     def rest(self, length_ns):
         yield from pause_twice(length_ns)
 
@@ -89,7 +89,7 @@ class DropsInRecipe(ZooKeeperRecipe):
         (DropsOverride, DropsOverride),
         (DropsSleep, DropsSleep),
         (ExtendsMixin, DropsParent),
-        (CallsHelper, pause_twice),
+        (CallsFunction, pause_twice),
         (DropsInRecipe, DropsInRecipe),
     ],
 )
