@@ -74,6 +74,8 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
         tolerated.update(["not-recovered", "outages-recurring"])
     if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
         tolerated.update([*WEAK_SCENARIO, "fault-missed"])
+    if any(span.start.names_contender or span.start.spares_leader for span in incident.metrics.facts.faults):
+        tolerated.update(["leader-not-reached", "nothing-to-time"])  # other seeds have another leader
     if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
         # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
         tolerated |= codes & {"split-brain"}

@@ -134,7 +134,8 @@ def test_a_wait_that_never_ends_is_a_lower_bound(workload: str, wait: str, limit
 @pytest.mark.parametrize(
     ("fault", "expected"),
     [
-        ("{at: 2s, crash: a follower}", "pass"),
+        ("{at: 2s, pause: leader, for: 100ms}", "pass"),
+        ("{at: 2s, crash: a follower}", "inconclusive"),
         ("{at: 2s, crash: leader}", "fail"),
         ("{at: 2s, stop: leader}", "pass"),  # the lock is released, so the election is quick
         ("", "inconclusive"),
