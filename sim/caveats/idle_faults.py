@@ -13,7 +13,16 @@ from sim.faults.disk_and_clock import DiskFault, Drift
 from sim.faults.network import Bridge, Cut, Flap, LinkFault, Partition, Ring
 from sim.faults.process import Restart
 from sim.syntax.selectors import resolve_static
-from sim.trace.records import FaultStarted, LinksCut, LinksHealed, LockDeleted, Record
+from sim.trace.records import (
+    Crashed,
+    FaultContinued,
+    FaultStarted,
+    LinksCut,
+    LinksHealed,
+    LockDeleted,
+    Paused,
+    Record,
+)
 from sim.world import World
 
 _EMPTY_WITH_FEW_SERVERS = {"minority", "minority without the leader"}
@@ -40,7 +49,7 @@ def _explain_idleness(world: World, fault: Fault, occurrences: Sequence[FaultSta
     if all(map(_was_unlucky, hits)):
         return "It drew a node that was already down or paused. Run it with more seeds."
     if hits[0].custom:
-        return ""  # it can do anything
+        return _explain_idle_own_fault(world, hits[0])
     if all(hit.changed_nothing for hit in hits):
         return (
             "The selected nodes were already down or paused when it began. Select other nodes or, if you "
@@ -54,6 +63,27 @@ def _was_unlucky(hit: FaultStarted) -> bool:
     # A restart is meant for such a node, and the built-in crashes know themselves whether they can act on it.
     suits_inactive_node = hit.category == "restart" or (hit.category == "crash" and not hit.custom)
     return hit.drew_inactive_node and not suits_inactive_node
+
+
+def _explain_idle_own_fault(world: World, first: FaultStarted) -> str:
+    """Return a reason if a user's fault changed nothing, whether in `begin` or in a process that it started."""
+    if first.fault in world.effective_faults:
+        return ""
+    records = [record for record in world.trace.events if record.at_ns >= first.at_ns]
+    steps = [record for record in records if isinstance(record, FaultStarted | FaultContinued)]
+    explained_ns = {step.at_ns for step in steps if step.fault != first.fault}
+    if any(_is_injected(record) and record.at_ns not in explained_ns for record in records):
+        return ""
+    return (
+        "Its method `begin` changed no node and no link. Check that it makes a call such as `node.crash()`."
+    )
+
+
+def _is_injected(record: Record) -> bool:
+    """Return whether a record is of a crash, pause or cut that a fault has made in the same instant."""
+    if type(record) is Crashed:
+        return not record.by_itself and record.cause not in ("stop", "disk full")
+    return type(record) in (Paused, LinksCut)
 
 
 def _explain_lack_of_targets(world: World, fault: Fault) -> str:

@@ -210,6 +210,8 @@ class Mislabelled(Fault):
         """Cut one link, or do what no record shows."""
         if self.mode:
             on.cut([("n1", "n2")], self.mode)  # type: ignore[arg-type]
+        else:
+            on.world.nodes["n1"].clock.step(1000)
 
 
 def with_mislabelled(**keys: str) -> dict[str, object]:
