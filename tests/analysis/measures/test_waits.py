@@ -107,3 +107,19 @@ def test_a_quick_failover_does_not_vouch_for_a_fault_whose_effect_is_unseen(name
     faults = "{at: 1s, crash: leader}, {at: 10s, latency: 400ms, for: 15s}"
 
     assert leadersim.sweep(load(faults, f"expect.{name}=< 5s"), seeds=5, jobs=1).status == "inconclusive"
+
+
+@pytest.mark.parametrize(
+    ("fault", "status"),
+    [
+        ("{at: 5s, latency: 400ms, for: 20s}", "inconclusive"),
+        ("{at: 5s, degrade: {latency: 400ms, loss: 1%}, for: 20s}", "inconclusive"),
+        ("{at: 3.5s, latency: 400ms, for: 7s}", "inconclusive"),  # 6.5 s, and then a failover of over 2 s
+        ("{at: 9s, latency: 400ms, for: 2s}", "pass"),
+        ("{at: 5s, loss: 1%, for: 20s}", "pass"),
+    ],
+)
+def test_a_failover_does_not_show_what_latency_does_to_clients(fault: str, status: str) -> None:
+    scenario = load(f"{fault}, {{at: 10s, crash: leader}}", "expect.failover_time=< 8s")
+
+    assert leadersim.run(scenario).status == status
