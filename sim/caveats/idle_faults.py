@@ -66,7 +66,7 @@ def _was_unlucky(hit: FaultStarted) -> bool:
 
 
 def _explain_idle_own_fault(world: World, first: FaultStarted) -> str:
-    """Return a reason if a user's fault changed nothing, whether in `begin` or in a process that it started."""
+    """Return a reason if a user's fault changed nothing, in `begin` or in a process that it started."""
     if first.fault in world.effective_faults:
         return ""
     records = [record for record in world.trace.events if record.at_ns >= first.at_ns]
