@@ -1,13 +1,12 @@
 """Readers for the CSV files that a scenario can name: measured values, and round-trip times between regions.
 
-Both take their values from the column that is named, or else the only one whose header has a unit, or else
-the only one. Errors are ValueErrors. They quote no header until the file is known to be a table of numbers,
-because a scenario can name any file and its errors may appear in a public CI log.
+Both take their values from the column that is named, or else from the only one that can be meant. Errors are
+ValueErrors. They quote no header until the file is known to be a table of numbers, because a scenario can
+name any file and its errors may appear in a public CI log.
 """
 
 import re
 from collections.abc import Callable, Mapping
-from math import isclose
 from pathlib import Path
 from typing import NamedTuple
 
@@ -33,7 +32,19 @@ _UNIT_NAMES = {
     "d": ("day", "days"),
     "%": ("percent",),
 }
-_SUMMARY = re.compile(r"((grand |sub)?totals?|sum|average|mean|all):?", re.IGNORECASE)
+_TOTAL = (
+    r"(grand|sub)?-?total(s|e|es)?|sum(me|ma|a|mary)?|overall|average|avg|mean|totaal|somme|soma|razem"
+    r"|gesamt\w*|insgesamt|ergebnis|mittelwert|durchschnitt|moyenne|promedio|итого?|всего|[合总總小][計计]|総計|합계"
+)
+_SUMMARY = re.compile(
+    rf"({_TOTAL})([ _].*)?|.*[ _]({_TOTAL})|all( .*)?|count|median|(min|max)(imum)?|std ?(dev)?"
+)
+"""The label of a row that sums up others, such as `Total (ms)` or `eu-west total`, but not `total-01`."""
+_NOT_MEASURED = re.compile(
+    r"|unnamed 0|run|trial|seed|samples?|row|index|n|port|date"
+    r"|(.* )?(id|seq|number|count|timestamp|bytes|percent|%|per (s|sec|second))"
+)
+"""The words of a header whose numbers cannot be meant, such as `run`, `icmp_seq` or none at all."""
 _CHOICES_MAX = 12
 
 
@@ -50,22 +61,24 @@ def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: st
     check_widths(path, body, len(header))
     columns = dict(enumerate(header))
     index = _choose_column(table, columns, units, name, "set `column:` to one of")
+    _refuse_totals(path, body)
     size = _choose_size(path, header[index], _find_units(columns, units).get(index), unit, units)
     cells = [row.cell(index) for row in body]
     check_decimal_marks(table, cells)
     values = [read_number(path, cell, size) for cell in cells if not cell.is_missing]
     if not values:
         raise ValueError(f"{path} has no values")
-    if _is_summary(body[-1], values):
-        raise ValueError(f"{path}, line {body[-1].line}: found a total or an average; remove this row")
     return tuple(sorted(values))
 
 
-def _is_summary(last: Row, values: list[int]) -> bool:
-    """Return whether the last row is called a total, or has a label in any language and the others' sum."""
-    labels = [text for text in last.texts if text and not is_number(text)]
-    is_sum = len(values) > 3 and values[-1] > 0 and isclose(sum(values[:-1]), values[-1], rel_tol=1e-6)
-    return any(is_sum or _SUMMARY.fullmatch(label) for label in labels)
+def _refuse_totals(path: Path, rows: list[Row]) -> None:
+    """Refuse a row with a label such as Total. Its value shows nothing: 1, 2, 3 and 6 may all be measured."""
+    for row in rows:
+        if any(_SUMMARY.fullmatch(text[:200].lower().strip("*:.=()[] ")) for text in row.texts):
+            raise ValueError(
+                f"{path}, line {row.line}: found a total or another summary; remove this row, or change its "
+                "label if it is a measurement"
+            )
 
 
 def _split_header(table: Table, is_named: bool) -> tuple[list[str], list[Row]]:
@@ -134,6 +147,7 @@ def read_round_trips(path: Path) -> RoundTrips:
     A square matrix is in milliseconds, unless its corner ends in another unit.
     """
     table = read_table(path)
+    _refuse_totals(path, table.rows[1:])
     matrix = _read_pairs(table) or _read_square(table)
     check_decimal_marks(table, matrix.cells.values())
 
@@ -243,18 +257,25 @@ def _choose_column(
     table: Table, columns: Mapping[int, str], units: Mapping[str, int], name: str | None, advice: str
 ) -> int:
     """Return the index of the column with the values. `advice` precedes the choices in an error."""
+    numeric: set[int] = set()
+    for row in table.rows[1:]:
+        # A column of values such as "70 ms" cannot be read, but may be the one that is meant.
+        numeric.update(index for index, text in enumerate(row.texts) if is_number(text.rstrip("nuµms ")))
     if name is not None:
         found = [index for index, heading in columns.items() if heading.lower() == name.strip().lower()]
         problem = f"found {len(found) or 'no'} columns called '{name}'"
+    elif found := list(_find_units(columns, units)):
+        # A unit does not single out a column: in `latency,jitter_ms`, only the wrong one has it.
+        for index, heading in columns.items():
+            may_be_meant = index in numeric and not _NOT_MEASURED.fullmatch(" ".join(_split_words(heading)))
+            if may_be_meant and index not in found:
+                found.append(index)
+        problem = f"found {len(found)} columns that may hold the values"
     else:
-        with_unit = list(_find_units(columns, units))
-        found = with_unit or list(columns)
-        problem = f"found {len(with_unit) or 'no'} columns whose header ends in a unit"
+        found = list(columns)
+        problem = "found no columns whose header ends in a unit"
     if len(found) == 1:
         return found[0]
-    numeric: set[int] = set()
-    for row in table.rows[1:]:
-        numeric.update(index for index, text in enumerate(row.texts) if is_number(text))
     choices = [repr(heading[:40]) for index, heading in columns.items() if heading and index in numeric]
     if not choices or not any(map(is_number, table.rows[1].texts)):
         raise ValueError(
