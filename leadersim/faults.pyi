@@ -285,7 +285,7 @@ class Cut(_Cut):
 
 class Degrade(_Degrade):
     def __init__(self, degrade: _Degrading, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
-        r"""Degrade links: change their latency, loss, duplication, reordering or bandwidth. Unlike `latency` and `loss`, it can act on one direction, or on one type of message.
+        r"""Degrade links: change their latency, loss, duplication, reordering or bandwidth. Unlike `latency` and `loss`, it can act on one direction, or on one type of message. As with `latency`, a link that is already slower keeps its own latency.
 
         Args:
             degrade: the links and their new properties
@@ -372,10 +372,10 @@ class Isolate(_Isolate):
 
 class Latency(_Latency):
     def __init__(self, latency: _durations, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration | None = None, node: _nodes | None = None) -> None:
-        r"""Change the latency of all links, or of those to and from a `node`.
+        r"""Raise the latency of all links, or of those to and from a `node`.
 
         Args:
-            latency: the one-way latency, which replaces the usual one
+            latency: the one-way latency; a link that is already slower keeps its own
             at: inject the fault at this time (with `every`: for the first time); with a range such as 20s..25s, each run picks a random time in it
             every: inject the fault repeatedly, at this interval
             first: with `every`, instead of `at`: the time of the first occurrence (default: one interval after the start)

@@ -31,3 +31,4 @@ class LinkSpec:
     bytes_per_second: int | None = None  # None: without limit
     extra_latency: Distribution | None = None  # added to `latency`: jitter on a measured base
     only: str | None = None  # restricts a degradation to one class of message
+    slowed_to: tuple[Distribution, ...] = ()  # the latencies of faults; each applies where it is slower

@@ -1,5 +1,6 @@
 """The faults `latency`, `loss` and `drift` act where they should, combine, and end."""
 
+from itertools import islice
 from typing import Any
 
 import pytest
@@ -8,7 +9,6 @@ import leadersim
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
 from sim.errors import ScenarioError
-from sim.rng.distributions import Constant
 from tests.support.faults import at, scenario, world
 
 PERCENT = 10_000_000
@@ -23,8 +23,14 @@ CRASH = {
 def read_link(cluster: Cluster, source: str, target: str) -> tuple[float, float]:
     """Return the latency in milliseconds and the loss that a message would meet now."""
     spec = cluster.network.link(source, target)._lane_of(object()).spec
-    assert isinstance(spec.latency, Constant)
-    return spec.latency.value / MS, spec.loss.fraction
+    return max(latency.value for latency in (spec.latency, *spec.slowed_to)) / MS, spec.loss.fraction
+
+
+def draw_delays_ms(network, faults):
+    """Return the delays of 200 messages from n1 to n2 and of their copies, while the faults last."""
+    cluster = at(world([{"at": "1s", "for": "2s", **fault} for fault in faults], network=network), 1500)
+    lane = cluster.network.link("n1", "n2")._lane_of(object())
+    return [delay_ns / MS for delays in islice(lane.delays, 200) for delay_ns in delays]
 
 
 def read_drifts(cluster: Cluster) -> dict[str, float]:
@@ -45,6 +51,32 @@ def test_latency_and_loss_combine_and_each_ends_alone() -> None:
     seen = [read_link(at(cluster, time_ms), "n1", "n2") for time_ms in (1500, 2500, 3500, 4500)]
 
     assert seen == [(9, 0), (9, 0.25), (1, 0.25), (1, 0)]
+
+
+REGIONS = {"place": {"all": "a", "n2": "b"}, "matrix": {"a": {"b": "160ms"}}, "jitter": "5ms"}
+
+
+@pytest.mark.parametrize("fault", [{"latency": "20ms"}, {"degrade": {"latency": "82ms", "duplicate": "50%"}}])
+@pytest.mark.parametrize(
+    "network",
+    [{"latency": "85ms"}, {"regions": REGIONS}, {"links": [{"from": "n1", "to": "n2", "latency": "85ms"}]}],
+)
+def test_a_fault_never_makes_a_link_faster(network, fault):
+    assert set(draw_delays_ms(network, [fault])) == {85}
+
+
+def test_each_message_takes_the_longest_of_the_latencies():
+    faults = [{"latency": "0ms..100ms"}, {"degrade": {"latency": "60ms", "duplicate": "50%"}}]
+    delays = draw_delays_ms({"latency": "30ms"}, faults)
+
+    assert min(delays) == 60
+    assert 90 < max(delays) <= 100
+
+
+def test_a_fault_that_is_slower_at_every_percentile_alone_decides_the_delays():
+    fault = {"latency": "10ms..30ms"}
+
+    assert draw_delays_ms({"latency": "5ms..25ms"}, [fault]) == draw_delays_ms({"latency": "1ms"}, [fault])
 
 
 def test_a_second_latency_is_refused_only_for_the_same_nodes() -> None:
