@@ -8,7 +8,7 @@ from leadersim._addons.check.deployment import deployment_of
 from leadersim._addons.check.election import Options, ParsedFiles
 from leadersim._addons.check.readers import read
 from protocols.api import MS, SECOND
-from tests.addons.check.support import Files, Run, codes, deployment, summary, told
+from tests.addons.check.support import Files, Run, check, codes, deployment, list_codes, summary, told
 from tests.support.files import write
 
 CONSUL_BASE = {
@@ -66,8 +66,75 @@ def test_a_blank_that_breaks_the_syntax_is_named(name: str, text: str, cause: st
 # Folders ----------------------------------------------------------------------------------------
 
 
-def test_a_later_file_turns_a_consul_agent_into_a_server() -> None:
-    assert summary(parse(CONSUL_BASE)) == ["consul 3 1"]
+CONSUL = "server = true\nbootstrap_expect = 3\n"
+NOMAD = "server {\n  enabled = true\n  bootstrap_expect = 3\n}\n"
+FAST = "performance { raft_multiplier = 1 }\n"
+SLOW = "performance { raft_multiplier = 9 }\n"
+PATRONI = "scope: s\nrestapi: {listen: ':1'}\netcd3: {host: e}\nbootstrap: {dcs: {ttl: 90}}\n"
+
+
+@pytest.mark.parametrize("folder", ["consul.d", "config", "."])
+@pytest.mark.parametrize(
+    ("texts", "expected"),
+    [
+        (["server = false\n" + FAST, CONSUL], ["consul 3 1"]),
+        ([CONSUL, "server = false\n" + FAST], ["consul disabled"]),
+        ([CONSUL, "bootstrap = true"], ["consul invalid"]),
+        (["server {\n  enabled = false\n  raft_multiplier = 5\n}", NOMAD], ["nomad 3 5"]),
+        ([CONSUL + SLOW, NOMAD], ["consul 3 9", "nomad 3 (1)"]),
+    ],
+)
+def test_the_files_of_an_agent_are_merged_whatever_their_folder_is_called(folder, texts, expected):
+    files = {f"{folder}/{number}.hcl": text for number, text in enumerate(texts)}
+
+    assert summary(parse(files)) == expected
+
+
+@pytest.mark.parametrize("client", ["client/a.hcl", "client.hcl"])
+def test_a_client_with_its_own_name_is_another_agent(client):
+    files = {client: 'server = false\nnode_name = "c"', "server.hcl": CONSUL + 'node_name = "s"'}
+
+    assert summary(parse(files)) == ["consul disabled", "consul 3 (5)"]
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"a.hcl": 'server = false\nnode_name = "c"\n' + FAST, "b.hcl": CONSUL + 'node_name = "s"'},
+        {"a.hcl": CONSUL + FAST, "a.hcl.bak": SLOW},
+        {"host/a.hcl": CONSUL + FAST, "common/b.hcl": SLOW},
+        {"a.hcl": 'storage "raft" {}', "b.hcl": "performance_multiplier = 1"},
+        {"a.yml": PATRONI, "b.yml": "bootstrap: {dcs: {loop_wait: 20}}"},
+        {"a.yml": PATRONI, "b.yml": "loop_wait: 20"},
+    ],
+)
+@pytest.mark.slow  # `check` needs Patroni for its files
+def test_a_setting_that_may_apply_is_not_dropped(files):
+    sizes = ["members=3", "servers=3"] if "a.yml" in files else ["members=3"]
+    result = check(files, *sizes)
+
+    assert (result.status, list_codes(result)[-1:]) == ("error", ["value-unresolved"])
+
+
+@pytest.mark.parametrize(
+    ("first", "second", "sizes"),
+    [
+        (CONSUL, "server = true\n" + FAST, []),
+        ('storage "raft" {}', 'storage "raft" { performance_multiplier = 1 }', ["members=3"]),
+        (ETCD, "election-timeout: 5000", []),
+        (SENTINEL, SENTINEL + "sentinel down-after-milliseconds m 9000", ["members=3", "replicas=2"]),
+    ],
+)
+def test_members_with_different_settings_do_not_pass(first, second, sizes):
+    result = check({"a": first, "b": second}, *sizes)
+
+    assert (result.status, list_codes(result)) == ("inconclusive", ["members-differ"])
+
+
+def test_a_redis_server_that_saves_nothing_is_not_hidden_by_one_that_does():
+    files = {"s.conf": SENTINEL, "a.conf": "save 900 1", "b.conf": 'save ""'}
+
+    assert "members-differ" in list_codes(check(files, "members=3", "replicas=2"))
 
 
 @pytest.mark.slow

@@ -11,6 +11,7 @@ from leadersim._addons.check.readers.documents import ConfigDocument, ConfigEntr
 from leadersim._addons.check.readers.draft import Draft, value_of
 from protocols.products.hashicorp.consul import parameters as lock
 from protocols.products.hashicorp.servers import CONSUL, NOMAD, VAULT
+from sim.trace.wording import join_words
 from sim.untrusted.files import entries
 
 SPECS = {"consul": CONSUL, "nomad": NOMAD, "vault": VAULT}
@@ -57,19 +58,31 @@ the address, of which the first that is written counts. Sources: `agent/config/b
 `normalizeAddrs` of Nomad."""
 _LISTENERS = (("bind_addr",), ("api_addr",), ("listener", "tcp", "address"))
 _TTL_MIN = "session_ttl_min"
-_SIGNS_OF_NOMAD = ("server", "enabled"), ("server", "raft_multiplier"), ("server", "bootstrap_expect")
-_SIGNS_OF_CONSUL = (
-    ("server",),
-    ("bootstrap_expect",),
-    ("performance", "raft_multiplier"),
-    (_NO_PRE_VOTE,),
-    (_TTL_MIN,),
-)
+_SIGNS: dict[str, list[tuple[str, ...]]] = {
+    "nomad": [("server", "enabled"), ("server", "bootstrap_expect"), ("server", "raft_multiplier")],
+    "consul": [
+        ("server",),
+        ("bootstrap_expect",),
+        ("performance", "raft_multiplier"),
+        (_NO_PRE_VOTE,),
+        (_TTL_MIN,),
+    ],
+}
+"""The settings that only one product has. The first makes an agent a server, and the second is the size."""
+_SETTINGS = [
+    *_SIGNS["nomad"][1:],
+    *_SIGNS["consul"][1:],
+    *_OPTIONAL["consul"],
+    ("bootstrap",),
+    ("performance",),  # text in place of the block
+    *[(name,) for name in ("raft_multiplier", "performance_multiplier", "session_ttl", "lock_wait_time")],
+]
+"""The election settings that a file can add to those of another, including misplaced ones."""
+_SUFFIXES = (".hcl", ".json")
 _KEPT_BY_NOMAD = ("enabled", "bootstrap_expect", "leave_on_terminate", "min_quorum")
 """The settings for which `Config.Merge` takes false or 0 as unset, so that a later file cannot undo them."""
-_OF_NOMAD_AND_CONSUL = {"autopilot", "leave_on_terminate"}
 _CHECKED = 'only "raft" and "consul" can be checked'
-_CLIENT = "this agent is not a server; pass the configuration of a server"
+_CLIENT = "this agent is not a server; pass the files of a server, without those of a client"
 
 
 def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
@@ -77,16 +90,13 @@ def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
     files = [document for document in documents if _is_parsed(document)]
     files.sort(key=lambda document: document.name)  # the order in which an agent merges those of a folder
     drafts = [draft for document in files for draft in _read_vault(document)]
-    loose = []
-    for folder, own in group_by(files, lambda document: document.folder).items():
-        if folder.suffix == ".d":
-            drafts += _read_folder([file for file in own if not is_skipped(file)])
-        else:
-            loose += own
-    loose.sort(key=lambda document: document.name)
-    drafts += [*_read_nomad(loose), *_read_consul(loose)]
+    drafts += [_read_nomad_agent(*agent) for agent in _find_agents("nomad", files)]
+    drafts += [_read_consul_agent(*agent) for agent in _find_agents("consul", files)]
     for draft in drafts:
         _account_for_folder(draft, files)
+        _refuse_dropped(draft, drafts, files)
+        _refuse_unknown_order(draft)
+        _note_merged_clients(draft)
         _read_identities(draft, _find_own_files(draft, drafts, files))
         if draft.variant == "vault":
             _take_from_consul(draft, drafts)
@@ -103,17 +113,54 @@ def _is_parsed(document: ConfigDocument) -> bool:
     return document.syntax == "hcl" or _is_json(document)
 
 
-def _read_folder(files: list[ConfigDocument]) -> Iterator[Draft]:
-    """Yield the one agent that merges all files of a folder such as consul.d, if they configure a server."""
-    if any(_has_any(file, *_SIGNS_OF_NOMAD) for file in files):
-        yield _read_nomad_agent(_find_main(files, _SIGNS_OF_NOMAD), files)
-    elif any(_has_any(file, *_SIGNS_OF_CONSUL) for file in files):
-        yield _read_consul_agent(_find_main(files, _SIGNS_OF_CONSUL), files)
+def _find_agents(
+    system: str, files: list[ConfigDocument]
+) -> Iterator[tuple[ConfigDocument, list[ConfigDocument]]]:
+    """Yield the main file of each agent of Consul or Nomad, and all the files that the agent merges.
+
+    Those are the other files of its folder, and the files with election settings in folders without an agent.
+    """
+    other = "nomad" if system == "consul" else "consul"
+    foreign = [
+        file for file in files if _has_any(file, *_SIGNS[other]) and not _has_any(file, *_SIGNS[system])
+    ]
+    own = [file for file in files if file not in foreign and not is_skipped(file)]
+    signed = [file for file in own if _has_any(file, *_SIGNS[system])]
+    mains = []
+    for neighbours in group_by(signed, lambda file: file.folder).values():
+        mains += _find_mains(system, neighbours)
+    mains = mains or signed[:1]
+    taken = {file.folder for file in mains + foreign}
+    shared = [file for file in own if file.folder not in taken and _has_any(file, *_SETTINGS)]
+    for main in mains:
+        parts = {file for file in own if file.folder == main.folder and file not in mains}
+        yield main, [file for file in own if file is main or file in parts or file in shared]
 
 
-def _find_main(files: list[ConfigDocument], signs: tuple[tuple[str, ...], ...]) -> ConfigDocument:
-    """Return the file after which an agent is named: the last that has the first of these paths."""
-    return next(file for path in signs for file in reversed(files) if _has_any(file, path))
+def _find_mains(system: str, files: list[ConfigDocument]) -> list[ConfigDocument]:
+    """Return one file for each agent in a folder.
+
+    A folder such as consul.d is one agent. Any other may instead hold a file for each server. A file with
+    `server = false` beside those is a base that they override, unless it gives its agent another name.
+    """
+    role, size, *_ = _SIGNS[system]
+    with_role = [file for file in files if _has_any(file, role)]
+    mains = with_role or [file for file in files if _has_any(file, size)]
+    if files[0].folder.suffix == ".d":
+        return (mains or files)[-1:]
+    servers = [file for file in with_role if not _is_false(_find_last([file], *role))]
+    if not servers:
+        return mains
+    return [file for file in mains if file in servers or _has_other_name(system, file, servers)]
+
+
+def _has_other_name(system: str, client: ConfigDocument, servers: list[ConfigDocument]) -> bool:
+    for path in _IDENTITIES[system]:
+        ours = _find_last([client], *path)
+        theirs = _find_last(servers, *path)
+        if ours and theirs and ours.node.text != theirs.node.text:
+            return True
+    return False
 
 
 def take_defaults(draft: Draft) -> Draft:
@@ -127,7 +174,7 @@ def _account_for_folder(draft: Draft, documents: list[ConfigDocument]) -> None:
     folder = draft.document.folder
     named = {folder / document.name: document for document in documents if document.folder == folder}
     for path in entries(folder) if folder.suffix == ".d" else named:
-        if path.suffix not in (".hcl", ".json"):
+        if path.suffix not in _SUFFIXES:
             continue
         if path in named and not is_skipped(named[path]):
             named[path].used = True
@@ -137,6 +184,45 @@ def _account_for_folder(draft: Draft, documents: list[ConfigDocument]) -> None:
                 f"the program also reads {printable(path.name)} in this folder; pass that too, "
                 "as valid HCL or JSON",
             )
+
+
+def _refuse_dropped(draft: Draft, drafts: list[Draft], files: list[ConfigDocument]) -> None:
+    """Refuse a server beside a file with an election setting that was not read, since it may merge that."""
+    if draft.status == "disabled":
+        return
+    # The file of a Consul client beside Vault's is harmless, but beside a Consul server's it may be a base.
+    readers = [other for other in drafts if other.status != "disabled" or other.system != draft.system]
+    known = {file for other in readers for file in (other.document, *other.sources)}
+    for file in files:
+        if file in known or is_skipped(file) or file.folder != draft.document.folder:
+            continue
+        for path in _SETTINGS:
+            if entry := _find_last([file], *path):
+                reason = (
+                    f"it is unclear whether {entry.name} applies to the server in {draft.document.path}; "
+                    "move the setting there, or leave this file out"
+                )
+                draft.refuse("unresolved", reason, entry.location)
+
+
+def _refuse_unknown_order(draft: Draft) -> None:
+    """Refuse two values of a setting, unless both are in files that an agent loads from one folder."""
+    for path in _SETTINGS if draft.status != "disabled" else ():
+        files = [file for file in draft.sources if _has_any(file, path)]
+        written = [entry for file in files if (entry := _find_last([file], *path))]
+        is_ordered = all(file.folder == files[0].folder and file.name.endswith(_SUFFIXES) for file in files)
+        if len({entry.node.text for entry in written}) > 1 and not is_ordered:
+            reason = (
+                f"{path[-1]} has different values in {join_words([file.path for file in files])}, and the "
+                "agent's command line decides which counts; keep only one"
+            )
+            draft.refuse("unresolved", reason, written[-1].location)
+
+
+def _note_merged_clients(draft: Draft) -> None:
+    for file in draft.sources if draft.status == "ok" else ():
+        if any(_is_false(_find_last([file], *role)) for role, *_ in _SIGNS.values()):
+            draft.notes.append(f"{file.path} is merged into this server; leave it out if it is a client's")
 
 
 def _find_own_files(draft: Draft, drafts: list[Draft], files: list[ConfigDocument]) -> list[ConfigDocument]:
@@ -230,18 +316,6 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
     draft.cluster = site and site.node.text
     draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
     return draft
-
-
-def _merge(
-    main: ConfigDocument, mains: list[ConfigDocument], files: list[ConfigDocument]
-) -> list[ConfigDocument]:
-    """Return the files of one agent: its main file, and those that are nearer to no other main file."""
-    merged = []
-    for file in files:
-        is_part = file not in mains and main in file.nearest(mains or [main])
-        if file is main or is_part:
-            merged.append(file)
-    return merged
 
 
 def _read_vault(document: ConfigDocument) -> Iterator[Draft]:
@@ -348,21 +422,6 @@ def _verify_lock(draft: Draft) -> None:
     draft.validate(check_servers)
 
 
-def _read_nomad(files: list[ConfigDocument]) -> Iterator[Draft]:
-    """Yield the servers outside `*.d` folders. Each has a main file, which enables the `server` block."""
-    own = [file for file in files if _has_any(file, *_SIGNS_OF_NOMAD)]
-    mains = [file for file in own if _has_any(file, ("server", "enabled"))] or own[:1]
-    folders = {file.folder for file in own}
-    relevant = []
-    for file in files:
-        # Consul has these settings too, so such a file is Nomad's only if it lies beside one of Nomad.
-        has_shared_settings = file.root.keys.keys() & _OF_NOMAD_AND_CONSUL and not file.root["server"]
-        if file in own or (has_shared_settings and file.folder in folders):
-            relevant.append(file)
-    for main in mains:
-        yield _read_nomad_agent(main, _merge(main, mains, relevant))
-
-
 def _read_nomad_agent(main: ConfigDocument, documents: list[ConfigDocument]) -> Draft:
     draft = Draft.of("nomad", main)
     draft.sources = documents
@@ -376,29 +435,12 @@ def _is_false(entry: ConfigEntry | None) -> bool:
     return entry is not None and entry.node.text == "false"
 
 
-def _read_consul(files: list[ConfigDocument]) -> Iterator[Draft]:
-    """Yield the servers outside `*.d` folders. A file without `server` applies to those beside it."""
-    # Nomad has these settings too, so a file with nothing else only adds to a server of Consul.
-    additions = *_OPTIONAL["consul"], ("performance",), ("raft_multiplier",)
-    own = [file for file in files if _has_any(file, *_SIGNS_OF_CONSUL)]
-    mains = [file for file in own if _has_any(file, ("server",))]
-    relevant = []
-    for file in files:
-        if file in own or (_has_any(file, *additions) and not file.root.all("server")):
-            relevant.append(file)
-    # The main files come first, because reading one uses up the files that belong to it.
-    for document in sorted(own, key=lambda document: document not in mains):
-        if document.used:
-            continue
-        is_client = _is_false(_find_last([document], "server"))
-        yield _read_consul_agent(document, [document] if is_client else _merge(document, mains, relevant))
-
-
 def _read_consul_agent(main: ConfigDocument, documents: list[ConfigDocument]) -> Draft:
     draft = Draft.of("consul", main)
+    draft.sources = documents
     role = _find_last(documents, "server")
-    if _is_false(role):
-        return draft.refuse("disabled", _CLIENT)
+    if role and _is_false(role):
+        return draft.refuse("disabled", _CLIENT, role.location)
     if not role:
         draft.notes.append(
             "the file does not say `server = true`, but is treated as the configuration of a server"

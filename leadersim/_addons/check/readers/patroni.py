@@ -54,7 +54,14 @@ def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
     live = shown.pop() if len(shown) == len(clusters) == 1 else None
     for files in clusters.values():
         for document in files:
-            yield _read_member(document, files, live)
+            draft = _read_member(document, files, live)
+            is_beside_scope = any(file.root["scope"] for file in members if file.folder == document.folder)
+            if is_beside_scope and not document.root["scope"]:
+                reason = (
+                    "this file has no scope, so it may be part of another; join each member's files into one"
+                )
+                draft.refuse("unresolved", reason)
+            yield draft
     for document in shown:
         draft = Draft.of("patroni", document)
         draft.cluster = document
@@ -137,6 +144,10 @@ def _read_member(
     if not (live or creator) or _is_template(dynamic) or _is_template(bootstrap):
         reason = "no file has a literal bootstrap.dcs, or the output of `patronictl show-config`"
         draft.require(DEFAULTS, reason)
+    elif live:  # a cluster stores the timers of bootstrap.dcs, so a file without them may be only a part
+        dropped = [key for key in _TIMERS if bootstrap["dcs"][key] and not dynamic[key]]
+        reason = "this file is read as `patronictl show-config` prints it, but lacks a timer of bootstrap.dcs"
+        draft.require([key for key in dropped if key in draft.settings], reason, live.location)
     return draft
 
 

@@ -392,6 +392,9 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
             draft.settings[key] = draft.settings[key].as_assumed()
         for name, stock in defaults.items():
             _compare_servers(draft, servers, key, name, stock)
+    unsaved = [found["save"] for found in servers if "save" in found and not found["save"].node.text]
+    if unsaved and draft.settings["persistence"].value == 0:
+        draft.report("members-differ", unsaved[0].location, setting='save ""', usual="snapshots")
     priorities = [found["replica-priority"] for found in servers if "replica-priority" in found]
     draft.never_promoted = sum(priority.node.text == "0" for priority in priorities)
     if servers and draft.never_promoted == len(servers):
