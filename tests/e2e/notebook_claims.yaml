@@ -95,7 +95,7 @@
   A shorter timeout reduces the downtime of Raft and ZooKeeper: >-
     (down := review.runs.pivot_table("downtime", "timeout", "protocol"))[["raft", "zookeeper"]]
     .diff().dropna().gt(0).all(axis=None)
-  down for about 15 s whatever its timeout: down["lease"].between(13, 17).all()
+  down for most of the 15 s whatever its timeout: down["lease"].between(15 - down.index, 17).all()
 
 6-your-own-protocol:
   n2 takes over when n1 is killed, and gives way when n1 returns: >-

@@ -1,0 +1,83 @@
+"""Over unequal links, the seeds take turns in which contender of a lock starts first."""
+
+import pytest
+
+import leadersim
+from sim.trace.records import BecameLeader, Started
+from tests.support.runs import make_scenario, run
+
+REGIONS = {
+    "regions": {
+        "place": {"n1": "us", "n2": "eu", "n3": "ap", "s1": "us"},
+        "matrix": {"us": {"eu": "70ms", "ap": "110ms"}, "eu": {"ap": "140ms"}},
+    }
+}
+LEASE = {"name": "lease", "nodes": 3, "timeout": "2s"}
+
+
+def warm_up(protocol, network=REGIONS, **keys):
+    return run(protocol, "1s", network=network, **{"warm_up": "auto", **keys})
+
+
+def list_leaders(result):
+    return [record.node for record in result.records if type(record) is BecameLeader]
+
+
+def list_starts(result):
+    return [record for record in result.records if type(record) is Started]
+
+
+@pytest.mark.slow
+@pytest.mark.parametrize("name", ["lease", "kubernetes", "zookeeper", "etcd", "consul-lock", "lock-server"])
+def test_each_contender_leads_in_one_of_three_seeds(name):
+    leaders = [list_leaders(warm_up({"name": name, "nodes": 3}, seed=seed))[0] for seed in (1, 2, 3)]
+
+    assert leaders == ["n1", "n2", "n3"]
+
+
+def test_one_slow_link_is_enough_to_take_turns():
+    network = {"links": [{"from": "s1", "to": "n2", "latency": "50ms"}]}
+
+    assert list_leaders(warm_up(LEASE, network, seed=2)) == ["n2"]
+
+
+def test_the_other_contenders_start_in_any_order_before_the_warm_up_ends():
+    orders = set()
+    for seed in range(1, 30, 3):
+        starts = list_starts(warm_up(LEASE, seed=seed))
+        assert starts[-1].at_ns < 0
+        orders.add(tuple(start.node for start in starts if start.node != "s1"))
+
+    assert orders == {("n1", "n2", "n3"), ("n1", "n3", "n2")}
+
+
+def test_another_contender_leads_by_time_0_if_the_first_cannot_reach_the_server():
+    network = {"links": [{"from": "n1", "to": "s1", "loss": "100%"}]}
+
+    (elected,) = (record for record in warm_up(LEASE, network).records if type(record) is BecameLeader)
+
+    assert elected.at_ns < 0
+
+
+@pytest.mark.parametrize(
+    ("protocol", "keys"),
+    [
+        (LEASE, {"network": {"latency": "30ms"}}),
+        (LEASE, {"warm_up": "0s"}),
+        (LEASE, {"nodes": {"start": "0s"}}),
+        ("raft", {}),
+        ("bully", {}),
+        ({"name": "redis-sentinel", "down_after_milliseconds": "1s", "failover_timeout": "2s"}, {}),
+    ],
+    ids=["equal links", "no warm-up", "stated starts", "raft", "bully", "a primary with replicas"],
+)
+def test_all_nodes_start_together(protocol, keys):
+    assert len({start.at_ns for start in list_starts(warm_up(protocol, **keys))}) == 1
+
+
+def test_the_default_seed_tests_the_failure_of_n1_as_leader():
+    fault = {"at": "5s", "power_off": "n1"}
+    expect = {"longest_outage": "< 5s"}  # the Lease lasts 15 s
+    scenario = make_scenario({"name": "kubernetes", "nodes": 3}, "40s", fault, network=REGIONS, expect=expect)
+
+    assert leadersim.run(scenario).status == "fail"
