@@ -38,6 +38,7 @@ def build(protocol: str, fault: dict[str, object], workload: str) -> dict[str, o
         "network": {"latency": "2ms"},
         "faults": [fault],
         "expect": EXPECT,
+        "accept": ["paused-quorum"] if protocol == "zookeeper" else [],
         **WORKLOADS[workload],
     }
 

@@ -243,3 +243,13 @@ def test_vault_on_consul_is_judged_by_its_slowest_failover() -> None:
     metrics = battery.trial(vault, vault.cases()[0], 1)
 
     assert 30 + 15 <= (metrics["longest_outage"] or 0) <= 40 + 15.1
+
+
+@pytest.mark.slow
+def test_the_sessions_that_a_hang_of_zookeeper_expires_leave_no_requirement_undecided():
+    """A trial ends when the leader gives up, which a few do just after a session could have expired."""
+    hang = FaultCase("coordinator_hang", 12 * SECOND)
+
+    ends = [battery.trial(zookeeper(6), hang, seed).facts.end for seed in range(30)]
+
+    assert {(met.name, met.hides) for end in ends for met in end.deviations} == {("paused-quorum", None)}

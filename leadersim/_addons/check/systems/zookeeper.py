@@ -4,7 +4,7 @@ from collections.abc import Mapping
 from dataclasses import replace
 from typing import Any
 
-from leadersim._addons.check.systems.base import FaultRow, FigureName, System, Values
+from leadersim._addons.check.systems.base import FaultCase, FaultRow, FigureName, System, Values
 from leadersim._addons.check.systems.coordination import (
     OF_COORDINATOR,
     OF_ENSEMBLE,
@@ -120,6 +120,11 @@ class ZooKeeperClients(LeaseSystem):
             if 20 * timers["tick_time"] < timeout_ns:  # the default maximum would fall below the session
                 return None
         return timers
+
+    def scenario(self, case: FaultCase, number: int) -> dict[str, Any]:
+        """Accept that a hang expires too few sessions. A LeaderLatch has given up its role before that."""
+        accepted = {"accept": ["paused-quorum"]} if case.fault == "coordinator_hang" else {}
+        return super().scenario(case, number) | accepted
 
     def assumptions(self) -> list[str]:
         """Return what the clients do."""
