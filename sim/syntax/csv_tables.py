@@ -45,6 +45,7 @@ _NOT_MEASURED = re.compile(
     r"|(.* )?(id|seq|number|count|timestamp|bytes|percent|%|per (s|sec|second))"
 )
 """The words of a header whose numbers cannot be meant, such as `run`, `icmp_seq` or none at all."""
+_COUNTS = re.compile(r"(.* )?count|samples|n")
 _CHOICES_MAX = 12
 
 
@@ -62,6 +63,11 @@ def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: st
     columns = dict(enumerate(header))
     index = _choose_column(table, columns, units, name, "set `column:` to one of")
     _refuse_totals(path, body)
+    if name is None and any(_COUNTS.fullmatch(" ".join(_split_words(heading))) for heading in header):
+        raise ValueError(
+            f"{path}: a column may say how often each value occurred; write one row for each measurement, or "
+            "set `column:` to read each row once"
+        )
     size = _choose_size(path, header[index], _find_units(columns, units).get(index), unit, units)
     cells = [row.cell(index) for row in body]
     check_decimal_marks(table, cells)

@@ -13,9 +13,15 @@ class SentinelRules(QuorumRules):
     """A master holds no lease. It is replaced if `needed` sentinels miss it and reach each other."""
 
     needed: int
+    replicas_to_write: int = 0
 
     servers_have_leader = False
     _CANDIDATE = "replica that may be promoted"
+
+    @property
+    def needs_replicas_to_write(self) -> bool:
+        """Whether `min-replicas-to-write` or `WAIT` is in use."""
+        return self.replicas_to_write > 0
 
     def is_quorum(self, view: ClusterView, node: str, servers: Set[str]) -> bool:
         """Return whether too few other sentinels are left to replace a master that reaches these."""
@@ -51,4 +57,7 @@ def quorum_rules(parameters: SentinelParameters) -> SentinelRules:
     """Return the rules for these settings. A failover needs both the `quorum` and a majority."""
     barred = tuple(f"n{number}" for number, priority in enumerate(parameters.priorities, 1) if not priority)
     needed = max(parameters.quorum, majority(parameters.sentinels))
-    return SentinelRules(needed=needed, never_elected=barred, setting="replica_priority 0")
+    to_write = max(parameters.min_replicas_to_write, parameters.wait_replicas)
+    return SentinelRules(
+        needed=needed, replicas_to_write=to_write, never_elected=barred, setting="replica_priority 0"
+    )

@@ -123,7 +123,7 @@ def test_close_ups_do_not_repeat_the_run_on_screen(
 ) -> None:
     setup = ground.start()["setup"]
     ground.draw(setup)
-    monkeypatch.delattr("leadersim._play.playground.run")
+    monkeypatch.delattr("leadersim._play.playground.run_as_written")
 
     assert ground.look(setup, 3_000_000, 3_200_000)["messages"]
     assert ground.watch(setup, 0)["messages"]

@@ -114,6 +114,10 @@ def test_no_other_phase_is_tried_needlessly(faults, monkeypatch):
     assert list_moved(make(*faults), 0, monkeypatch) == []
 
 
+def test_a_demonstration_of_a_problem_keeps_its_timing(monkeypatch):
+    assert list_moved(make(HANDOVER, BLIP, expect={"split_brain_time": ">= 1ms"}), 0, monkeypatch) == []
+
+
 def test_two_pauses_never_come_closer():
     pauses = [{"at": at, "pause": "leader", "for": "4s"} for at in ("20s", "26s")]
     scenario = make({"at": "5s", "stop": "leader", "for": "2s"}, *pauses, expect={"longest_outage": "< 5s"})

@@ -311,3 +311,9 @@ def test_negative_lengths_are_refused(tmp_path: Path) -> None:
     found = complaint(tmp_path, "disk: {fsync: {empirical: data.csv}}", data="latency_ms\n-1\n2\n")
 
     assert "found values from -1000000 to 2000000, outside the limits" in found
+
+
+def test_a_frequency_table_is_not_read_as_samples(tmp_path):
+    table = "latency_ms,count\n10,1\n300,998\n"
+
+    assert "how often" in complaint(tmp_path, "network: {latency: {empirical: a.csv}}", a=table)

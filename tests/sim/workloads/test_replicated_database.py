@@ -5,6 +5,7 @@ from typing import Any
 import pytest
 
 import leadersim
+from leadersim._run.single import run_as_written
 from analysis.formatting import format_seconds
 from protocols.common.replication import Branch, Position
 from tests.support.answers import codes, figures_of, finding_of, serious_codes
@@ -159,4 +160,5 @@ def test_the_first_primary_does_not_wait_for_a_rare_write() -> None:
 def test_a_request_that_happens_to_meet_the_failover_is_no_finding(seed: int) -> None:
     """With about five requests in a run, each that fails is a fifth of them."""
     rare = database_scenario({"at": "12s", "power_off": "n1"}, rate="12/min", arrival="poisson", clients=1)
-    assert serious_codes(leadersim.run(rare, seed=seed)._summary) == []
+    # The scripted failover comes at a fixed time, so the fault must not be moved.
+    assert serious_codes(run_as_written(rare, seed)._summary) == []
