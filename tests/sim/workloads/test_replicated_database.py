@@ -5,8 +5,8 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._run.single import run_as_written
 from analysis.formatting import format_seconds
+from leadersim._run.single import run_as_written
 from protocols.common.replication import Branch, Position
 from tests.support.answers import codes, figures_of, finding_of, serious_codes
 
