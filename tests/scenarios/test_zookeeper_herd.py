@@ -7,6 +7,7 @@ from unittest.mock import patch
 import pytest
 
 from leadersim import run
+from leadersim._run.single import run_as_written
 from protocols.common.tcp import Connection
 from protocols.zookeeper.service import ClientService
 from sim.trace.records import BecameLeader
@@ -37,7 +38,7 @@ def change(recipe: str, contenders: int) -> tuple[int, int]:
         "faults": [{"at": "10s", "crash": "leader"}],
     }
     with patch.object(ClientService, "_notify", count):
-        result = run(scenario, seed=1)
+        result = run_as_written(scenario, seed=1)
     return notifications["after"], sum(isinstance(record, BecameLeader) for record in result.records)
 
 

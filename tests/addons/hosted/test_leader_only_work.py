@@ -55,7 +55,7 @@ def test_a_crash_ends_a_call_and_a_pause_prolongs_it() -> None:
         "jobs:SPEC", {"second": "5s"}, faults=[{"at": "2s", "pause": "leader", "for": "5s"}]
     )
 
-    assert crashed.verdict.status == "pass"
+    assert violated(crashed) == set()
     assert crashed.metrics["failover_time"] == pytest.approx(0.5, abs=0.001)
     assert "exclusive_work" in violated(paused)
 

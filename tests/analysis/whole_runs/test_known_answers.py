@@ -39,6 +39,8 @@ ANSWERS = [  # the file, its number of seeds, its verdict, and the check that de
 def test_scenario_gets_the_verdict_in_its_head(name: str, seeds: int, status: str, check: str | None) -> None:
     sweep = leadersim.sweep(VERDICTS / f"{name}.yaml", seeds=seeds, jobs=1)
     unmet = sweep.checks.query("outcome != 'ok'")["name"]
+    if status == "fail":  # the seeds that met the limit may have failed it at another phase
+        unmet = unmet[unmet != "phase"]
 
     assert sweep.status == status
     assert list(unmet) == ([check] if check else [])

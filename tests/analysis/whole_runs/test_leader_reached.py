@@ -115,3 +115,13 @@ def test_the_loss_of_a_follower_is_tested_by_other_limits():
     limits = "longest_outage: < 1s, leader_changes: 0"
 
     assert sweep(RAFT, "{at: 2s, crash: a follower}", limit=limits).status == "pass"
+
+
+def test_a_leader_that_wins_again_after_a_server_restart_stands_in_for_no_fault():
+    faults = [{"at": "5s", "crash": "service leader", "for": "5s"}, {"at": "20s", "crash": "a follower"}]
+    scenario = {"duration": "40s", "protocol": {"name": "zookeeper", "timeout": "10s"}, "faults": faults}
+
+    result = leadersim.run(scenario | {"expect": {"failover_time": "< 5s"}})
+
+    assert result.leader_changes["old_leader"].tolist() == result.leader_changes["new_leader"].tolist() != []
+    assert "leader-not-reached" in [finding.code for finding in result.findings]
