@@ -337,6 +337,7 @@ sentinel-slow-link-with-decoy:
   scenario:
     duration: 80s
     protocol: {name: redis-sentinel, down_after_milliseconds: 5s}
+    network: {latency: 1ms}
     faults:
       - {at: 1s, degrade: {latency: 1ms}, for: 60s}
       - {at: 20s, degrade: {from: leader, latency: 20s}, for: 30s}
@@ -362,5 +363,5 @@ short-isolation-with-decoy:
     faults:
       - {at: 1s, degrade: {latency: 1ms}, for: 60s}
       - {at: 10s..13s, isolate: leader, for: 9s}
-  changes: [{fault: 1, count: 10, election: 30.2, failover: 30.2}]
-  per_run: {downtime: 28.3, availability_percent: 52.2}
+  changes: [{fault: 1, count: 10, election: 30.4, failover: 30.4}]
+  per_run: {downtime: 28.7, availability_percent: 51.9}

@@ -15,6 +15,7 @@ from pathlib import Path
 
 import leadersim
 import leadersim.protocol
+from leadersim._run.single import run_as_written
 from protocols.api import MS, SECOND, Group, Handler, Host, Storage
 from protocols.products.etcd.client import EtcdClient
 from protocols.products.etcd.messages import (
@@ -156,7 +157,7 @@ def simulate(version: str, name: str, seed: int) -> list[LeaseHistory]:
         ],
     }
     leadersim.protocol.register(make_spec("pinned-clients", contender=create_client))
-    records = leadersim.run(scenario, seed=seed).records
+    records = run_as_written(scenario, seed).records  # a second run would add to the histories
     first, *later = (record for record in records if isinstance(record, BecameServerLeader))
     assert first.node == LEADER
     for history in histories.values():
