@@ -212,7 +212,10 @@ def test_interrupt_ends_with_what_is_done() -> None:
     runs = [json.loads(line) for line in [first, *rest.splitlines()]]
     planned = len(list((ROOT / "scenarios" / "basics").glob("*.yaml")))
     assert {run["seed"] for run in runs} == {7}
-    assert err == f"leadersim: interrupted: {len(runs)} of {planned} runs finished\n"
+    assert len(runs) == planned
+    assert (
+        err == f"leadersim: interrupted: {sum('digest' in run for run in runs)} of {planned} runs finished\n"
+    )
     assert process.returncode == 130
 
 
