@@ -95,7 +95,8 @@ class TracedHost:
         """Yield what the last command did but should not have. It may start Python and these programs."""
         own = [self.top / name for name in ("checkout", "home", "tmp", "bin")]
         allowed = [*own, *INSTALLATION, *(Path(each).resolve() for each in SYSTEM)]
-        assert any(path.is_relative_to(sys.base_prefix) for path in self.opened()), "nothing was recorded"
+        python = Path(sys.base_prefix).resolve()
+        assert any(path.is_relative_to(python) for path in self.opened()), "nothing was recorded"
         for path in self.opened():
             if not any(map(path.is_relative_to, allowed)) or self._is_trap(path):
                 yield f"opened {path}"
