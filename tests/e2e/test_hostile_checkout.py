@@ -50,6 +50,7 @@ INSTALLATION = (ROOT, Path(sys.prefix).resolve(), Path(sys.base_prefix).resolve(
 _PROGRAM = re.compile(r'^execve\("(.*?)"')
 _OPENED = re.compile(r"^open\w*\(.* = \d+<(/.*?)(<\w+ \d+:\d+>)?>$")
 _BYTECODE = re.compile(r"/__pycache__(/[^/]+\.pyc(\.\d+)?)?$")  # Python writes a temporary file first
+_SHARED_LIBRARY = re.compile(r"lib.+\.so[.\d]*")  # a newer compiler brings its own, as in /opt/gcc/lib
 _CHANGE = re.compile(r"^(unlink|rename|mkdir|rmdir|symlink|link|truncate|chmod|fchmod|mknod)\w*\(.* = 0$")
 
 
@@ -98,7 +99,8 @@ class TracedHost:
         python = Path(sys.base_prefix).resolve()
         assert any(path.is_relative_to(python) for path in self.opened()), "nothing was recorded"
         for path in self.opened():
-            if not any(map(path.is_relative_to, allowed)) or self._is_trap(path):
+            is_library = _SHARED_LIBRARY.fullmatch(path.name) and not path.is_relative_to(self.top)
+            if not (is_library or any(map(path.is_relative_to, allowed))) or self._is_trap(path):
                 yield f"opened {path}"
         for line in self.calls():
             if match := _PROGRAM.match(line):
