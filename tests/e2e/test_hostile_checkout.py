@@ -98,7 +98,7 @@ class TracedHost:
         allowed = [*own, *INSTALLATION, *(Path(each).resolve() for each in SYSTEM)]
         python = Path(sys.base_prefix).resolve()
         assert any(path.is_relative_to(python) for path in self.opened()), "nothing was recorded"
-        for path in self.opened():
+        for path in self.opened() - {Path("/")}:  # its descriptor stands in for a simulated folder's
             is_library = _SHARED_LIBRARY.fullmatch(path.name) and not path.is_relative_to(self.top)
             if not (is_library or any(map(path.is_relative_to, allowed))) or self._is_trap(path):
                 yield f"opened {path}"
