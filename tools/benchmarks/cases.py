@@ -90,7 +90,7 @@ def raft_switches(rounds: int) -> Iterator[Measurement]:
         {"plain": partial(simulate, plain, 1), "switches": partial(simulate, with_switches, 1)}, rounds
     )
     ratio = timings.ratio("switches", "plain")
-    yield cpu_ratio("pre-vote and CheckQuorum / without, 100 writes/s", ratio, baseline=1.04)
+    yield cpu_ratio("pre-vote and CheckQuorum / without, 100 writes/s", ratio, baseline=1.02)
 
 
 def demo_events(rounds: int) -> Iterator[Measurement]:
@@ -98,7 +98,7 @@ def demo_events(rounds: int) -> Iterator[Measurement]:
     before = run_limits.events()
     runs = leadersim.compare("comparison", ["raft", "lease", "zookeeper"], seeds=15, jobs=1).runs
     events = run_limits.events() - before
-    yield count("events in a run of the demo", events / len(runs), baseline=5_270)
+    yield count("events in a run of the demo", events / len(runs), baseline=5_280)
 
 
 def calls(rounds: int) -> Iterator[Measurement]:
@@ -111,11 +111,11 @@ def calls(rounds: int) -> Iterator[Measurement]:
         faults=[{"at": "60s", "crash": "leader"}],
     )
     simulation, verdict = _count_calls(crash_trial())
-    yield count("calls to simulate a crash trial of Raft", simulation, baseline=13_190)
-    yield count("calls for its verdict (Raft)", verdict, baseline=3_889)
+    yield count("calls to simulate a crash trial of Raft", simulation, baseline=13_220)
+    yield count("calls for its verdict (Raft)", verdict, baseline=3_690)
     simulation, verdict = _count_calls(kubernetes)
     yield count("calls to simulate two minutes of Kubernetes", simulation, baseline=60_870)
-    yield count("calls for its verdict (Kubernetes)", verdict, baseline=3_829)
+    yield count("calls for its verdict (Kubernetes)", verdict, baseline=3_664)
 
 
 def _count_calls(document: Mapping[str, Any]) -> tuple[float, float]:
@@ -153,7 +153,7 @@ def services(rounds: int) -> Iterator[Measurement]:
         {name: partial(simulate, layout.scenario, 1, "off") for name, layout in layouts.items()}, rounds
     )
     # The members of etcd-cluster use TCP, which acknowledges every message.
-    for name, baseline in ("etcd's Raft", 4.4), ("etcd", 1.5), ("ZooKeeper", 0.6):
+    for name, baseline in ("etcd's Raft", 5.2), ("etcd", 1.8), ("ZooKeeper", 0.8):
         yield cpu_ratio(f"idle {name} / idle Raft", timings.ratio(name, "Raft"), baseline)
 
 
@@ -161,7 +161,7 @@ def memory(rounds: int) -> Iterator[Measurement]:
     """What each further write adds to the peak memory of a run at level `digest`."""
     further_writes = (300 - 30) * 100
     further_bytes = _peak("300s") - _peak("30s")
-    yield count("memory for each write, bytes", further_bytes / further_writes, baseline=22.7)
+    yield count("memory for each write, bytes", further_bytes / further_writes, baseline=24.0)
 
 
 def _peak(duration: str) -> int:
@@ -192,9 +192,9 @@ def command_line(rounds: int) -> Iterator[Measurement]:
     turns = Turns(
         {name: partial(_python, *words) for name, words in commands.items()}, rounds, cpu_of_children
     )
-    yield cpu_ratio("leadersim --help / starting Python", turns.ratio("help", "python"), baseline=4.9)
+    yield cpu_ratio("leadersim --help / starting Python", turns.ratio("help", "python"), baseline=6.7)
     yield cpu_ratio(
-        "run leader-crash / importing its libraries", turns.ratio("short", "libraries"), baseline=2.0
+        "run leader-crash / importing its libraries", turns.ratio("short", "libraries"), baseline=2.2
     )
     yield Measurement("run leader-crash-30s / importing its libraries", turns.ratio("long", "libraries"))
 
@@ -210,7 +210,7 @@ def check(rounds: int) -> Iterator[Measurement]:
         "zoo.cfg": "tickTime=2000\ninitLimit=10\nsyncLimit=5\nserver.1=a:1:2\nserver.2=b:1:2\nserver.3=c:1:2",
         "consul.hcl": "server = true",
     }
-    baselines = {"etcd.conf.yml": 8.7, "kubernetes.yaml": 8.2, "zoo.cfg": 4.3, "consul.hcl": 15}
+    baselines = {"etcd.conf.yml": 7.1, "kubernetes.yaml": 7.8, "zoo.cfg": 3.6, "consul.hcl": 11.6}
     with tempfile.TemporaryDirectory() as folder, patch.dict(os.environ, LEADERSIM_CACHE_DIR=folder):
         for name, text in files.items():
             Path(folder, name).write_text(text)
@@ -283,8 +283,8 @@ def many_faults(rounds: int) -> Iterator[Measurement]:
         return _large_run(20 * occurrences, {"every": "20s", "for": "10s", **fault})
 
     slow_links = {"degrade": {"from": "leader", "latency": "9s"}}
-    yield from measure_growth("slow leaders", partial(make, slow_links), 2000, baseline=1.07)
-    yield from measure_growth("isolated leaders", partial(make, {"isolate": "leader"}), 2000, baseline=1.08)
+    yield from measure_growth("slow leaders", partial(make, slow_links), 2000, baseline=1.09)
+    yield from measure_growth("isolated leaders", partial(make, {"isolate": "leader"}), 2000, baseline=1.09)
 
 
 def many_requests(rounds: int) -> Iterator[Measurement]:
@@ -294,7 +294,7 @@ def many_requests(rounds: int) -> Iterator[Measurement]:
         crash = _large_run(duration_s, {"at": "1.5s", "crash": "leader"}, timeout="600ms")
         return crash | {"warm_up": "0s", "workload": {"name": "database-primary", "rate": f"{rate}/s"}}
 
-    yield from measure_growth("writes a second", partial(make, 3), 4000, baseline=1)
+    yield from measure_growth("writes a second", partial(make, 3), 4000, baseline=0.96)
     yield from measure_growth("seconds", partial(make, rate=10), 2000, baseline=1)
 
 
@@ -305,18 +305,18 @@ def make_cluster(protocol: str, fault: object, nodes: int) -> dict[str, Any]:
 
 def many_nodes(rounds: int) -> Iterator[Measurement]:
     """The leader of a large cluster fails, or nearly half of its nodes do."""
-    for protocol, baseline in ("raft", 1.38), ("lease", 1.02), ("zookeeper", 1.12):
+    for protocol, baseline in ("raft", 1.46), ("lease", 1.03), ("zookeeper", 1.15):
         crashed = partial(make_cluster, protocol, _CRASH)
         yield from measure_growth(f"nodes of {protocol}", crashed, 1000, baseline)
     isolated = partial(make_cluster, "raft", {"at": "2s", "isolate": "leader"})
-    yield from measure_growth("nodes, one is isolated", isolated, 1000, baseline=1.36)
+    yield from measure_growth("nodes, one is isolated", isolated, 1000, baseline=1.44)
     minority = partial(make_cluster, "raft", {"at": "2s", "crash": "minority", "for": "5s"})
-    yield from measure_growth("nodes, a minority crashes", minority, 200, baseline=1.04)
+    yield from measure_growth("nodes, a minority crashes", minority, 200, baseline=0.93)
 
 
 def memory_of_many_nodes(rounds: int) -> Iterator[Measurement]:
     """The most memory that Python's objects take during a failover among 1,000 nodes."""
-    for protocol, baseline in ("raft", 50.1), ("lease", 33.6), ("zookeeper", 47.2):
+    for protocol, baseline in ("raft", 49.4), ("lease", 35.0), ("zookeeper", 49.1):
         _run_and_describe(make_cluster(protocol, _CRASH, nodes=3))  # imports do not count
         peak = _trace_peak(partial(_run_and_describe, make_cluster(protocol, _CRASH, nodes=1000)))
         yield count(f"memory for 1,000 nodes of {protocol}, MB", peak / 1e6, baseline)
@@ -342,7 +342,7 @@ def drags(rounds: int) -> Iterator[Measurement]:
     setups = iter([{**setup, "seed": seed} for seed in range(rounds + 1)])  # the page keeps its last run
     run = Turns({"run": lambda: playground.draw(next(setups)), "trials": _ten_trials()}, rounds)
     yield cpu_ratio(
-        "run and drawing for the page / crash trial", run.ratio("run", "trials") * 10, baseline=23
+        "run and drawing for the page / crash trial", run.ratio("run", "trials") * 10, baseline=18
     )
     if find_spec("playwright") is None or CHROMIUM is None:
         print("drags: left out, there is no browser (make -C page browser)", file=sys.stderr)
@@ -381,7 +381,7 @@ def sweep(rounds: int) -> Iterator[Measurement]:
             _ = result.verdict, dict(result.metrics)
 
     timings = Turns({"loop": loop, "sweep": lambda: _sweep(runs)}, rounds)
-    yield cpu_ratio("sweep on one core / plain loop", timings.ratio("sweep", "loop"), baseline=0.83)
+    yield cpu_ratio("sweep on one core / plain loop", timings.ratio("sweep", "loop"), baseline=0.91)
 
 
 def _sweep(runs: int, jobs: int = 1, **more: Any) -> None:
