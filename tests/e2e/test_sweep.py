@@ -18,7 +18,9 @@ from tests.support.program import leadersim
 
 # However fast the machine is, workers run all but the first seed, in many small parts.
 SMALL_PARTS = """\
+import analysis.saved.store
 import leadersim._sweep
+analysis.saved.store.SAVE_AFTER_S = 0.0
 leadersim._sweep.planning.PROBE_S = 0.0
 leadersim._sweep.pool_choice.SERIAL_S = 0.0
 leadersim._sweep.dispatch.TARGET_S = 0.05
