@@ -15,8 +15,11 @@ COMPARE = ["compare", "crashed-leader", "--protocol", "raft,lease", "--seeds", "
 
 
 def count_simulations(*options: str) -> float:
-    """Compare two protocols with one seed, and return how often each was simulated."""
-    with patch.object(Cluster, "begin", autospec=True, side_effect=Cluster.begin) as begin:
+    """Compare two protocols with one seed, and return how often each was simulated at its own phase."""
+    with (
+        patch("leadersim._run.single.try_another_phase"),
+        patch.object(Cluster, "begin", autospec=True, side_effect=Cluster.begin) as begin,
+    ):
         assert status([*COMPARE, *options]) == 0
     return begin.call_count / 2
 
