@@ -437,7 +437,7 @@ def _measure_collecting(what: str, is_saved: bool, baseline_percent: float) -> I
     yield cpu_ratio(f"{what}, % of the workers' CPU time", cpu_percent, baseline_percent)
     if is_saved:
         reading_percent = 100 * added["reading_s"] / added["workers_s"]
-        yield cpu_ratio("reading that sweep, % of the workers' CPU time", reading_percent, baseline=0.3)
+        yield Measurement("reading that sweep, % of the workers' CPU time", reading_percent)
 
 
 def _collect(runs: int, is_saved: bool) -> dict[str, float]:
