@@ -11,7 +11,7 @@ WORKERS ?= auto
 
 BIN := .venv/bin
 # Most of the installed modules are never imported, so compiling them would waste time.
-# The variables, unlike the option, also pin the build backend: the first in an old pip, the second from pip 25.3.
+# The second variable pins the build backend.
 PIP := PIP_CONSTRAINT=constraints.txt PIP_BUILD_CONSTRAINT=constraints.txt \
   $(BIN)/python -m pip install --quiet --disable-pip-version-check --no-compile
 PYTEST := $(BIN)/python -m pytest

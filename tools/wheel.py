@@ -120,10 +120,12 @@ def make_setup(sdist: Path, folder: Path) -> Path:
     run("tar", "--extract", "--strip-components=1", "--file", sdist, cwd=folder)
     python = new_environment(folder / ".venv")
     (folder / ".venv" / ".created").touch()
-    run("make", "setup", cwd=folder, **OFFLINE)
-    assert "Installing" not in run("make", "setup", cwd=folder, **OFFLINE), "reinstalled without a change"
+    # pip refuses the Makefile's build constraints if the build is not isolated.
+    setup = ("make", "setup", "PIP=.venv/bin/python -m pip install --quiet")
+    run(*setup, cwd=folder, **OFFLINE)
+    assert "Installing" not in run(*setup, cwd=folder, **OFFLINE), "reinstalled without a change"
     (folder / "sim" / "added.py").touch()
-    run("make", "setup", cwd=folder, **OFFLINE)
+    run(*setup, cwd=folder, **OFFLINE)
     run(python, "-P", "-c", "import leadersim._sim.added")
     return python
 
