@@ -1,10 +1,10 @@
-"""Results against a varied setting: a panel for each result, and in it a line for each protocol."""
+"""Results against a varied setting: a panel for each result or scenario, and a line for each protocol."""
 
 from collections.abc import Mapping, Sequence
 from functools import partial
 from math import ceil, nan
 from textwrap import fill
-from typing import NamedTuple
+from typing import Any, NamedTuple
 
 import numpy as np
 from matplotlib.axes import Axes
@@ -47,25 +47,37 @@ Lines = Mapping[str, Line]
 """The lines by their labels."""
 
 
-def draw_curves(panels: Sequence[Panel], across: Dimension, lines: Lines, title: str, caption: str) -> Axes:
+class View(NamedTuple):
+    """A panel with its lines. `scenario` is its heading if every panel shows the same result."""
+
+    panel: Panel
+    lines: Lines
+    scenario: str = ""
+
+
+def draw_curves(views: Sequence[View], across: Dimension, title: str, caption: str) -> Axes:
     """Draw the panels in a grid. A single panel gets the width of a column of a paper."""
-    columns = 2 if len(panels) == 4 else min(len(panels), 3)
-    rows = ceil(len(panels) / columns)
-    is_single = len(panels) == 1
+    columns = 2 if len(views) == 4 else min(len(views), 3)
+    rows = ceil(len(views) / columns)
+    is_single = len(views) == 1
     axis, positions = _build_axis(across)
     row_em = 19.0 if axis.is_numeric else 24  # names may have to be slanted
     figure = new_figure(25 if is_single else 76, row_em * rows)
     figure.set_layout_engine("constrained", h_pad=em(0.6) / 72, w_pad=em(0.6) / 72)
-    for number, panel in enumerate(panels, start=1):
+    series = {label: line.series for view in views for label, line in view.lines.items()}
+    styles = dict(zip(series, choose_styles(list(series.values())), strict=True))
+    for number, view in enumerate(views, start=1):
         ax = figure.add_subplot(rows, columns, number)
-        _draw_panel(ax, panel, axis, positions, lines)
-        if is_single:
+        _draw_panel(ax, view, axis, positions, styles)
+        panel = view.panel
+        if is_single or view.scenario:
             ax.set_ylabel(f"{fill(panel.title, 28)}\n{panel.statistic}")
         else:
             ax.set_ylabel(panel.statistic)
-            title_text = ax.set_title(panel.title, loc="left", weight="bold")
+        if not is_single:
+            title_text = ax.set_title(literal(view.scenario) or panel.title, loc="left", weight="bold")
             wrap(title_text, 0.75 * figure.bbox.width / columns)
-    words_inches = _add_words(figure, [*map(literal, lines)], title, caption)
+    words_inches = _add_words(figure, [*map(literal, series)], title, caption)
     if is_set_by_user("figure.figsize"):  # it is kept, unless it leaves hardly any room for the panels
         row_em *= 0.7
     figure.set_figheight(max(figure.get_figheight(), words_inches + rows * em(row_em) / 72))
@@ -87,14 +99,14 @@ def _build_axis(across: Dimension) -> tuple[SettingAxis, dict[str, float]]:
 
 
 def _draw_panel(
-    ax: Axes, panel: Panel, axis: SettingAxis, positions: Mapping[str, float], lines: Lines
+    ax: Axes, view: View, axis: SettingAxis, positions: Mapping[str, float], styles: Mapping[str, Any]
 ) -> None:
+    panel, lines, _ = view
     axis.apply(ax.xaxis)
-    styles = choose_styles([line.series for line in lines.values()])
     for number, (label, (_, line)) in enumerate(lines.items()):
         texts = [text for text in positions if text in line]
         xs = np.array([positions[text] for text in texts])
-        style = styles[number]
+        style = dict(styles[label])
         if not axis.is_numeric:  # the points of the lines stand side by side, and are not joined
             xs += 0.6 * ((number + 0.5) / len(lines) - 0.5)
             style["linestyle"] = ""
