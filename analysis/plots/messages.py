@@ -6,6 +6,7 @@ from matplotlib.axes import Axes
 
 from analysis.plots.captions import Captions
 from analysis.plots.style import (
+    HATCHES,
     SOFT,
     annotate_row,
     apply_style,
@@ -25,7 +26,6 @@ from analysis.tables.across_runs import By, group_columns, group_rows
 from analysis.tables.per_run import Source, require
 from sim.errors import UserError
 
-_HATCHES = ("", "///", "...", "\\\\\\", "xxx", "++")
 MAX_MESSAGE_TYPES = 8
 
 
@@ -70,7 +70,7 @@ def message_cost(source: Source, *, by: By = None, ax: Axes | None = None) -> Ax
     except UserError:  # the runs have no full traces
         fractions = {}
     names = dict.fromkeys(kind for by_type in fractions.values() for kind in by_type)
-    styles = {kind: (series_color(i), _HATCHES[i % len(_HATCHES)]) for i, kind in enumerate(names)}
+    styles = {kind: (series_color(i), HATCHES[i % len(HATCHES)]) for i, kind in enumerate(names)}
     for y, (key, rows) in enumerate(groups):
         mean = rows["messages_per_second"].astype("float64").mean()
         left = 0.0

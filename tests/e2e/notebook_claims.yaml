@@ -119,14 +119,15 @@
 7-a-year:
   The short freeze is downtime, but the leader keeps its lease: once.loc["short-freeze"].round().tolist() == [0, 8, 0, 0]
   which is about 10 s of split brain: 8.5 < once.split_brain_time["long-freeze"] < 11
-  about 100 s of downtime and 20 s of split brain: 90 < year.downtime.sum() < 110 and 17 < year.split_brain_time.sum() < 22
+  about 100 s of downtime and 20 s of split brain: 90 < sweep.year.downtime[0] < 110 and 17 < sweep.year.split_brain_time[0] < 22
   The short freezes cause the most downtime, and the long ones all of the split brain: >-
-    year.downtime.idxmax() == "short-freeze" and year.query("split_brain_time > 0").index.tolist() == ["long-freeze"]
-  halves the split brain and the stale writes: >-
-    (totals[settings[0]] / totals["as it is"])[figures[1:]].sub([1, 0.5, 0.5]).abs().lt(0.1).all()
+    sweep.year.largest_cause[0] == "short-freeze" and once.query("split_brain_time > 0").index.tolist() == ["long-freeze"]
+  so it rejects the old leader's writes: once.rejected_writes["long-freeze"] > 0
+  halves the split brain: 0.4 < year.split_brain_time.iloc[1] / year.split_brain_time.iloc[0] < 0.6
   It also adds roughly 60% to the downtime: >-
-    1.5 < totals[settings[1]].downtime / year.downtime.sum() < 1.7 and totals[settings[1]].split_brain_time == 0
-  Fencing leaves the split brain as it is, but prevents all stale writes: >-
-    (totals[settings[2]] / totals["as it is"])[figures[1:]].round(1).tolist() == [1, 1, 0]
+    1.5 < year.downtime.iloc[2] / year.downtime.iloc[0] < 1.7 and year.split_brain_time.iloc[2] == 0
+  Without fencing, the totals are the same, but the design fails: >-
+    year.verdict.tolist() == ["pass", "pass", "pass", "fail"]
+    and (year[totals[1:3]].iloc[3] - year[totals[1:3]].iloc[0]).abs().max() < 0.5
   The outage lasts about 38 s: abs(common.metrics["downtime"] - 38) < 2
   The other two repairs do not matter: common.leaderships.start.iloc[-1] < 10 + 2 * 20

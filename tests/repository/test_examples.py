@@ -10,7 +10,7 @@ from sim.scenario.finding import folder, names
 from tests.support.paths import DOCUMENTS, ROOT
 from tests.support.scenarios import TEST_SCENARIOS
 
-MOST_EXAMPLES = 60
+MOST_EXAMPLES = 65
 PAGES = [ROOT / "README.md", *DOCUMENTS]
 PACKAGES = ("leadersim", "analysis", "sim", "protocols")
 COMMAND = re.compile(r"leadersim (?:run|compare|explain|play) ([a-z][\w/-]*\w)(?:`| --|\n)")

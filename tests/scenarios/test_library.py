@@ -25,6 +25,7 @@ FOLDER = ROOT / "scenarios"
 FILES = {f"{path.parent.name}/{path.name}": path for path in all_scenarios()}
 FLAGS = {"0": [], "42": ["-X", "dev"]}
 """The flags of the interpreter for each hash seed. In the developer mode, messages are frozen."""
+FOR_ANY_PROTOCOL = ("comparison/", "design-review/")
 SEEDS = range(10, 18)
 BROKEN_GUARANTEE = {"invariant-violated", "uncaught-exception", "same-term"}
 """The codes of the findings that no seed may cause, unless the scenario expects them."""
@@ -45,10 +46,10 @@ def test_scenario_passes_with_its_own_seed(name: str) -> None:
 
     assert scenario.name == Path(name).stem
     assert scenario.description.endswith(".")
-    assert scenario.preconditions or name.startswith("comparison/")
+    assert scenario.preconditions or name.startswith(FOR_ANY_PROTOCOL)
     assert not re.search("^seed: [0-9]+$", FILES[name].read_text("utf-8"), re.MULTILINE), "say why this seed"
     assert list_reasons(result.verdict) == ()
-    assert list_expected(result.verdict) or name.startswith("comparison/")  # these check none
+    assert list_expected(result.verdict) or name.startswith(FOR_ANY_PROTOCOL)  # these check none
     assert_passed_means_safe(result)
     if FILES[name].is_relative_to(FOLDER):
         assert_screen_fits(result)

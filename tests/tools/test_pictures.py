@@ -17,6 +17,14 @@ def test_the_animation_is_current() -> None:
     assert (FOLDER / "fencing.svg").read_text("utf-8") == fencing.draw()
 
 
+def test_the_plot_of_the_year_has_the_totals_of_its_guide() -> None:
+    guide = (ROOT / "docs" / "guides" / "design-review.md").read_text("utf-8")
+    totals = re.findall(r"^  \w+ +\ds +(\S+) +99\.", guide, re.MULTILINE)
+
+    assert len(totals) == 6
+    assert re.findall(r">(\S+), ≤", (FOLDER / "year.svg").read_text("utf-8")) == totals
+
+
 def test_no_picture_takes_a_colour_from_a_css_variable() -> None:
     """Only browsers know these, and other viewers would draw the whole picture in black."""
     variables = set()
