@@ -1,32 +1,32 @@
 """An average year of each design: what each scenario costs, times how often it `occurs`.
 
-A *design* is a protocol with one value for each varied setting. If a scenario `lasts` longer than its faults
-were simulated, their steady harm goes on for the rest. Incidents are assumed never to overlap.
+A *design* is a protocol with one value for each varied setting. Incidents are assumed never to overlap.
+`analysis.measures.lasting_harm` has what each run contributes.
 """
 
-from __future__ import annotations
-
 from collections.abc import Iterator, Mapping, Sequence
-from math import ceil, floor
+from math import floor
 from statistics import fmean
 from textwrap import fill
 from typing import Any, NamedTuple
 
-from analysis.checks import check_notice, decide
+from analysis.checks import check_notice, decide, judge_notice
 from analysis.compare.cases import Scenarios
-from analysis.compare.dimensions import dimensions
+from analysis.compare.dimensions import describe_configurations, dimensions, find_varied_dimensions
 from analysis.confidence import bound_share
 from analysis.formatting import format_value
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
-from analysis.render import LABELS, Block, Column, Finding, Paragraph, Table
+from analysis.render import LABELS, Alarming, Block, Column, Finding, Paragraph, Section, Table
 from analysis.summary.figures import availability_title
 from analysis.summary.summary import Summary
-from protocols.api import SECOND
-from sim.syntax import quantities
+from analysis.summary.varied import flatten_settings
+from sim.trace.records import YEAR_S
+from sim.trace.wording import join_words
 
-YEAR_S = 365 * 86_400
 QUIET = "time without faults"
+_SURROUNDINGS = ("network", "clocks", "disk", "nodes")
+"""The keys of a scenario that can cause an outage without any fault."""
 
 
 class Year(NamedTuple):
@@ -57,135 +57,182 @@ class Year(NamedTuple):
         }
 
 
+def has_year(scenarios: Scenarios) -> bool:
+    """Return whether any scenario says how often it occurs."""
+    return any(values.get("occurs") for values in scenarios.values())
+
+
 def list_years(summaries: Sequence[Summary], scenarios: Scenarios, notices: Sequence[Finding]) -> list[Year]:
     """Return the year of each design, or nothing if no scenario says how often it occurs."""
-    if not any(values.get("occurs") for values in scenarios.values()):
+    if not has_year(scenarios):
         return []
     names = dict.fromkeys(summary.scenario for summary in summaries)
     years = []
     for design in group_by(summaries, lambda summary: (summary.protocol, *summary.varied.items())).values():
+        values = {summary: scenarios.get(summary, {}) for summary in design}
+        missing = [notice for notice in notices if _lacks_runs(design[0], notice)]
         gaps = [f"{name} was not run" for name in names if all(each.scenario != name for each in design)]
-        if any(
-            _concerns(notice, design[0]) and check_notice(notice.code, notice.fields) for notice in notices
-        ):
+        if missing:
             gaps.append("some runs are missing")
-        years.append(_add_up(design, scenarios, gaps))
+        gaps += _find_gaps(values)
+        verdicts = [summary.status for summary in design] + [judge_notice(each.code) for each in missing]
+        years.append(_add_up(values, decide(verdicts), list(dict.fromkeys(gaps))))
     return years
 
 
-def _concerns(notice: Finding, summary: Summary) -> bool:
+def _lacks_runs(summary: Summary, notice: Finding) -> bool:
+    """Return whether a notice on the sweep says that runs of this configuration's design are missing."""
     has_settings = notice.fields.get("vary", {}).items() <= summary.varied.items()
-    return has_settings and notice.fields.get("protocol") in (None, "", summary.protocol)
+    has_protocol = notice.fields.get("protocol") in (None, "", summary.protocol)
+    return has_settings and has_protocol and bool(check_notice(notice.code, notice.fields))
 
 
-def _add_up(design: Sequence[Summary], scenarios: Scenarios, gaps: list[str]) -> Year:
-    downtimes = {}
-    split_s = most_s = 0.0
-    quiet = []
-    for summary in design:
-        values: Mapping[str, Any] = scenarios.get(summary, {})
-        gaps += [f"{summary.scenario} {gap}" for gap in _find_gaps(summary, values)]
-        if values.get("faults") or not values.get("occurs"):  # otherwise its settings are the incident
-            quiet.append(summary)
-        if values.get("occurs") and summary.values("fault_length"):
-            times = quantities.rate(values["occurs"]).per_second * YEAR_S
-            lasts_s = quantities.duration(values.get("lasts") or "0s") / SECOND
-            costs = _extend(summary, lasts_s, "downtime", "downtime_after_end", "startup_delay")
-            downtimes[summary.scenario] = times * fmean(costs)
-            split_s += times * fmean(_extend(summary, lasts_s, "split_brain_time"))
-            most_s += times * max(lasts_s, *costs, *summary.values("fault_length").values())
-    # A seed that no run had could lose all of every incident, for example if the leader is elsewhere.
-    runs = min(summary.runs for summary in design)
-    high_s = most_s and most_s * bound_share(sum(downtimes.values()) / most_s, runs)
+def _add_up(design: Scenarios, verdict: str, gaps: Sequence[str]) -> Year:
+    incidents = [summary for summary in design if summary.values("yearly_downtime")]
+    downtimes = dict.fromkeys([*(summary.scenario for summary in incidents), QUIET], 0.0)
+    split_s = 0.0
+    exposure_s = 0.0
+    for summary in incidents:
+        downtimes[summary.scenario] += fmean(summary.values("yearly_downtime").values())
+        split_s += fmean(summary.values("yearly_split_brain").values())
+        exposure_s += max(summary.values("yearly_exposure").values())
+    high_s = 0.0
+    if exposure_s:
+        # A seed that no run had could lose all of every incident, for example if the leader is elsewhere.
+        runs = min(summary.runs for summary in incidents)
+        high_s = exposure_s * bound_share(sum(downtimes.values()) / exposure_s, runs)
 
-    quiet_s = _sum(quiet, "quiet_time")
-    is_rough = _sum(quiet, "has_background_faults")
-    if not quiet_s or (is_rough and all(scenarios.get(each, {}).get("faults") for each in quiet)):
-        gaps.append("too little time without faults ran; add a scenario without `faults` and `occurs`")
-    share = highest_share = quiet_s and _sum(quiet, "quiet_downtime") / quiet_s
-    if share or is_rough:  # each stretch that could hold an outage is one trial
-        highest_share = bound_share(
-            share, quiet_s / max(each.setting("settling_time") or 0 for each in quiet)
+    # The worst counts. Pooling would dilute it, and would count twice what a seed does before its faults.
+    quiet = [summary for summary in _select_quiet(design) if _sum(summary, "quiet_time")]
+    downtimes[QUIET] += YEAR_S * max((_share(each, "quiet_downtime") for each in quiet), default=0)
+    split_s += YEAR_S * max((_share(each, "quiet_split_brain") for each in quiet), default=0)
+    high_s += YEAR_S * max(map(_bound_quiet_downtime, quiet), default=0)
+    totals = [min(total, YEAR_S) for total in (sum(downtimes.values()), high_s, split_s)]
+    return Year(next(iter(design)), verdict, downtimes, totals[0], totals[1], totals[2], gaps)
+
+
+def _select_quiet(design: Scenarios) -> list[Summary]:
+    """Return the scenarios that stand for the time without faults.
+
+    A scenario without faults replaces the few seconds before the faults of those in the same surroundings.
+    """
+    surroundings = {summary: [values.get(key) for key in _SURROUNDINGS] for summary, values in design.items()}
+    measured = [summary for summary in design if summary.values("quiet_time")]
+    faultless = [summary for summary in measured if not design[summary].get("occurs")]
+    covered = [surroundings[summary] for summary in faultless]
+    return faultless + [summary for summary in measured if surroundings[summary] not in covered]
+
+
+def _sum(summary: Summary, column: str) -> float:
+    return float(sum(summary.values(column).values()))
+
+
+def _share(summary: Summary, column: str) -> float:
+    return _sum(summary, column) / _sum(summary, "quiet_time")
+
+
+def _bound_quiet_downtime(summary: Summary) -> float:
+    """Return the upper limit of the share of downtime. Each stretch that could hold an outage is a trial."""
+    share = _share(summary, "quiet_downtime")
+    if not (share or summary.setting("may_fail_by_chance")):
+        return 0
+    return bound_share(share, _sum(summary, "quiet_time") / (summary.setting("watch_length") or 1))
+
+
+def _find_gaps(design: Scenarios) -> Iterator[str]:
+    """Yield why a design may cost more than its runs show, as clauses."""
+    for summary, values in design.items():
+        if gap := _find_gap_of_scenario(summary, values):
+            yield f"{summary.scenario} {gap}"
+
+    (first, settings), *others = [(each, _list_protocol_settings(design[each])) for each in design]
+    for other, own in others:
+        if paths := sorted({path for path, _ in settings ^ own}):
+            yield f"{first.scenario} and {other.scenario} differ in {join_words(paths)}"
+            break
+
+    quiet = _select_quiet(design)
+    chancy = [
+        each.scenario for each in quiet if each.setting("may_fail_by_chance") and design[each].get("occurs")
+    ]
+    if chancy:
+        yield (
+            f"{chancy[0]} can have outages in the {QUIET}; add a long copy of it without `faults`, `occurs` "
+            "and `lasts`"
         )
-    downtimes[QUIET] = share * YEAR_S
-    totals = (sum(downtimes.values()), high_s + highest_share * YEAR_S, split_s)
-    downtime_s, high_s, split_s = (min(total, YEAR_S) for total in totals)
-    verdict = decide([summary.status for summary in design])
-    return Year(design[0], verdict, downtimes, downtime_s, high_s, split_s, list(dict.fromkeys(gaps)))
+    elif not any(_sum(summary, "quiet_time") for summary in quiet):
+        yield f"no {QUIET} was seen; start the faults later, or add a scenario without `faults` and `occurs`"
 
 
-def _sum(summaries: Sequence[Summary], column: str) -> float:
-    return sum(sum(summary.values(column).values()) for summary in summaries)
-
-
-def _extend(summary: Summary, lasts_s: float, *parts: str) -> list[float]:
-    """Return what each run would have cost if its faults had lasted that long. `parts` add up to it."""
-    columns = [summary.values(part) for part in parts]
-    shares = summary.values(f"steady_{parts[0]}")
-    needed_s = 2 * summary.setting("settling_time")
-    costs = []
-    for seed, length_s in summary.values("fault_length").items():
-        further_s = max(0, lasts_s - length_s) if length_s >= needed_s else 0
-        costs.append(sum(column.get(seed, 0) for column in columns) + shares[seed] * further_s)
-    return costs
-
-
-def _find_gaps(summary: Summary, values: Mapping[str, Any]) -> Iterator[str]:
-    """Yield why a scenario may cost more than its runs show, as words that follow its name."""
-    needed_s = 2 * (summary.setting("settling_time") or 0)
-    is_harming = values.get("occurs") and not values.get("lasts") and summary.above_zero("harms_at_end")
-    is_unknown = any(check.outcome == "unknown" and check.kind != "expect" for check in summary.checks)
+def _find_gap_of_scenario(summary: Summary, values: Mapping[str, object]) -> str:
     if values.get("faults") and not values.get("occurs"):
-        yield "has no `occurs`"
-    elif values.get("lasts") and min(summary.values("fault_length").values(), default=0) < needed_s:
-        yield f"needs all its faults in effect for {ceil(needed_s)}s, to show their lasting harm"
-    elif is_harming or summary.above_zero("is_cut_short"):
-        yield "still does harm when a run ends; end its faults sooner, and state their real length in `lasts`"
-    elif summary.above_zero("may_miss_outages"):
-        yield "needs a workload with enough requests to show its harm"
-    elif is_unknown or not all(summary.has_finished):
-        yield "is inconclusive"
+        return "has no `occurs`"
+    if not all(summary.has_finished):
+        return "has runs that raised an exception"
+    if gaps := summary.above_zero("year_gap"):
+        return str(gaps[min(gaps)])
+    # A failure hides from the verdict that other checks are unknown.
+    is_unknown = any(check.outcome == "unknown" and check.kind != "expect" for check in summary.checks)
+    if is_unknown or summary.status == "inconclusive":
+        return "is inconclusive"
+    if len(summary.values("year_gap")) < summary.runs:
+        return "was saved by an earlier version, which did not measure a year"
+    return ""
 
 
-def describe_years(years: Sequence[Year], scenarios: Scenarios) -> Iterator[Block]:
-    """Yield the table of the designs, what it assumes, and why any total is unknown."""
-    if not years:
-        return
-    by = dimensions([year.first for year in years])[1:]
-    columns = [Column(each.name, names_row=True) for each in by]
-    titles = (
-        "downtime",
-        fill(availability_title(list(scenarios)), 12),
-        "at least,\n95% sure",
-        "split\nbrain",
-    )
-    columns += [*(Column(title, "number") for title in titles), Column("largest cause")]
-    yield Paragraph("An average year, if no two incidents overlap:")
-    yield Table(columns, [[each.text_of[year.first] for each in by] + _format(year) for year in years])
-    counted = {
-        _describe(each.scenario, values): None for each, values in scenarios.items() if values.get("occurs")
-    }
-    yield Paragraph(f"It counts {', '.join(counted)}.", minor=True)
+def _list_protocol_settings(values: Mapping[str, object]) -> set[tuple[str, str]]:
+    return set(flatten_settings(values.get("protocol"), "protocol"))
+
+
+def describe_years(years: Sequence[Year], scenarios: Scenarios) -> Section:
+    """Return the table of the designs, what it counts, and why any total is unknown."""
+    firsts = [year.first for year in years]
+    by = dimensions(firsts)[1:]
+    columns = [Column(fill(each.name, 10, break_long_words=False), names_row=True) for each in by]
+    rows = [[each.text_of[year.first] for each in by] + _format(year) for year in years]
+    availability = fill(availability_title(list(scenarios)), 12)
+    for title in ("downtime", availability, "at least,\n95% sure", "split\nbrain"):
+        columns.append(Column(title, "number"))
+    columns.append(Column("largest cause"))
+    if any(year.verdict != "pass" for year in years):
+        columns.insert(len(by), Column("verdict", "number"))
+        for row, year in zip(rows, years, strict=True):
+            row.insert(len(by), "ok" if year.verdict == "pass" else LABELS[year.verdict])
+
+    incidents = [
+        _describe(each.scenario, values) for each, values in scenarios.items() if values.get("occurs")
+    ]
+    counted = Paragraph(f"It counts {'; '.join(dict.fromkeys(incidents))}.", minor=True)
+    blocks: list[Block] = [Table(columns, rows), counted]
+    varied = [each for each in find_varied_dimensions(firsts) if each.path != "scenario"]
     for gap in dict.fromkeys(gap for year in years for gap in year.gaps):
-        yield Paragraph(f"Unknown, because {gap}.")
+        designs = describe_configurations([year.first for year in years if gap in year.gaps], firsts, varied)
+        blocks.append(Paragraph(f"Unknown{designs and f' for {designs}'}, because {gap}."))
+    return Section("An average year, if no two incidents overlap", blocks)
 
 
 def _describe(name: str, values: Mapping[str, Any]) -> str:
     """Return words such as "link-cut 4/year for 30s", so that a forgotten `lasts` is seen."""
-    written = [fault["for"] for fault in values.get("faults", ()) if isinstance(fault.get("for"), str)]
-    length = values.get("lasts") or " and ".join(dict.fromkeys(written))
-    return f"{name} {values['occurs']}" + (length and f" for {length}")
+    lengths = [values["lasts"]] if values.get("lasts") else []
+    if not lengths:
+        lengths = [text for path, text in flatten_settings(values.get("faults")) if "for" in path.split(".")]
+    length = f"for {' and '.join(map(str, dict.fromkeys(lengths)))}" if lengths else "as simulated"
+    return f"{name} {values['occurs']} {length}"
 
 
 def _format(year: Year) -> list[str]:
     row = year.as_row()
     more = "> " if year.gaps else ""
-    shares = [row["availability"], row["availability_low"]]
     split = "<1ms" if 0 < year.split_brain_time < 0.001 else format_value(year.split_brain_time, "seconds")
     return [
         more + format_value(year.downtime, "seconds"),
-        # Rounded down, so that a design which misses a target never seems to meet it.
-        *("unknown" if share is None else f"{floor(share * 1e5) / 1e5:.3%}" for share in shares),
-        more + split,
-        row["largest_cause"] if year.verdict in ("pass", "inconclusive") else LABELS[year.verdict],
+        _format_share(row["availability"]),
+        _format_share(row["availability_low"]),
+        Alarming(more + split) if year.split_brain_time else more + split,
+        row["largest_cause"],
     ]
+
+
+def _format_share(share: float | None) -> str:
+    """Round down, so that a design which misses a target never seems to meet it."""
+    return "unknown" if share is None else f"{floor(share * 1e5) / 1e5:.3%}"

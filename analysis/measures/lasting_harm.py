@@ -1,45 +1,156 @@
-"""What a run says about the time that it did not simulate: before its faults, and if they lasted longer.
+"""What one run says about a year: about the time without faults, and about faults that last longer.
 
-|-- quiet --|   |<------- all faults are in effect ------->|
-0               |  the protocol reacts |----- steady ------|   recovery
+    |-- quiet --|   |<------- all faults are in effect ------->|
+    0               |  the protocol reacts |----- steady ------|   recovery
+
+The harm in the steady half goes on for the rest of the scenario's `lasts`. So a failover counts once, and an
+outage counts in full. `analysis.compare.year` adds up the runs.
 """
 
-from __future__ import annotations
+from math import ceil
 
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import Row
 from analysis.measures.facts import Facts
-from analysis.measures.timeline import overlap_ns
+from analysis.measures.fault_history import FaultSpan
+from analysis.measures.timeline import Interval, overlap_ns
+from analysis.measures.uncertainty import measure_delay_s
+from analysis.measures.untested_phases import find_untested_phases
 from protocols.api import SECOND
 
+_USE_LASTS = "end its faults within the run, with `for`, and state their real length in `lasts`"
 
-def measure_lasting_harm(facts: Facts) -> Row:
-    """Return the columns of `runs` with which `analysis.compare.year` extends a run."""
+
+def measure_for_year(facts: Facts) -> Row:
+    """Return the columns of `runs` that a year needs. A run with faults and without `occurs` has none."""
     start = facts.start
-    timeline = facts.timeline
-    period = facts.availability
+    if start.faults and not start.incidents_per_year:
+        return {}
     spans = [span for span in facts.faults if not (span.start.missed or span.is_repair)]
-    lasting = [span for span in spans if not span.start.at_once]
-    from_ns = spans[-1].from_ns if spans else period.from_ns
-    ends_ns = [span.to_ns for span in lasting]
-    ends_ns += [span.from_ns for span in facts.faults if span.is_repair and span.from_ns > from_ns]
-    to_ns = max(from_ns, min(ends_ns, default=timeline.to_ns))
-    half_ns = max(1, (to_ns - from_ns) // 2)
-    incidents = [(incident.from_ns, incident.to_ns) for incident in facts.split_brain]
-    # A stall is dated from the start of its write, which may be that much earlier than the fault.
-    quiet_ns = spans[0].from_ns - start.client_timeout_ns if spans else period.to_ns
-    changed_ns = timeline.faults_changed_ns
-    late_ns = changed_ns + max(start.watch_ns, (timeline.to_ns - changed_ns) // 2)
-    is_permanent = not spans or not all(span.was_undone for span in lasting)
+    row = {"year_gap": _find_gap(facts, spans)}
+    if start.incidents_per_year:
+        row |= _measure_incident(facts, spans)
+    if start.faults or not start.incidents_per_year:  # otherwise its settings are the incident
+        row |= _measure_quiet_time(facts, spans)
+    return row
+
+
+def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
+    start = facts.start
+    from_ns, to_ns = _find_time_in_effect(facts, spans)
+    downtime_s = (facts.availability.downtime_ns + facts.downtime_after_end_ns) / SECOND
+    downtime_s += measure_delay_s(facts)
+    split_s = _measure_split_brain_ns(facts, 0, facts.duration_ns) / SECOND
+
+    further_s = max(0, start.lasts_ns - (to_ns - from_ns)) / SECOND
+    if further_s and to_ns - from_ns >= 2 * start.settling_ns:
+        middle_ns = (from_ns + to_ns) // 2
+        # A request that is sent just before a repair succeeds in time, which hides the end of an outage.
+        end_ns = to_ns - start.client_timeout_ns
+        scale = further_s / (end_ns - middle_ns)
+        downtime_s += scale * measure_downtime_ns(facts.timeline, middle_ns, end_ns)
+        split_s += scale * _measure_split_brain_ns(facts, middle_ns, end_ns)
+
+    begun_ns = spans[0].from_ns if spans else 0
+    last_ns = max((span.to_ns for span in spans), default=facts.duration_ns)
+    whole_s = (min(last_ns + start.watch_ns, facts.duration_ns) - begun_ns) / SECOND + further_s
     return {
-        "quiet_time": max(0, quiet_ns - period.from_ns) / SECOND,
-        "quiet_downtime": measure_downtime_ns(timeline, period.from_ns, quiet_ns) / SECOND,
-        "fault_length": (to_ns - from_ns) / SECOND,
-        "settling_time": start.watch_ns / SECOND,
-        "steady_downtime": measure_downtime_ns(timeline, to_ns - half_ns, to_ns) / half_ns,
-        "steady_split_brain_time": overlap_ns(incidents, to_ns - half_ns, to_ns) / half_ns,
-        "harms_at_end": is_permanent and measure_downtime_ns(timeline, late_ns, timeline.to_ns) > 0,
-        "is_cut_short": facts.was_stopped or facts.ends_in_outage or facts.ends_in_split_brain,
-        "may_miss_outages": facts.may_miss_outages,
-        "has_background_faults": start.background_faults,
+        "yearly_downtime": start.incidents_per_year * downtime_s,
+        "yearly_split_brain": start.incidents_per_year * split_s,
+        "yearly_exposure": start.incidents_per_year * max(whole_s, downtime_s),
     }
+
+
+def _measure_quiet_time(facts: Facts, spans: list[FaultSpan]) -> Row:
+    start = facts.start
+    from_ns = max(0, facts.first_leader_ns or 0)  # a cluster does not start all year
+    to_ns = facts.availability.to_ns
+    if spans:  # a stall is dated from the start of its write, which may be that much earlier than the fault
+        to_ns = spans[0].from_ns - start.client_timeout_ns
+    to_ns = max(from_ns, to_ns)
+    return {
+        "quiet_time": (to_ns - from_ns) / SECOND,
+        "quiet_downtime": measure_downtime_ns(facts.timeline, from_ns, to_ns) / SECOND,
+        "quiet_split_brain": _measure_split_brain_ns(facts, from_ns, to_ns) / SECOND,
+        "watch_length": start.watch_ns / SECOND,
+        "may_fail_by_chance": start.background_faults,
+    }
+
+
+def _measure_split_brain_ns(facts: Facts, from_ns: int, to_ns: int) -> int:
+    return overlap_ns([(each.from_ns, each.to_ns) for each in facts.split_brain], from_ns, to_ns)
+
+
+def _find_time_in_effect(facts: Facts, spans: list[FaultSpan]) -> Interval:
+    """Return when all faults were in effect together. Without faults, that is the whole period."""
+    if not spans:
+        return facts.availability.from_ns, facts.availability.to_ns
+    from_ns = spans[-1].from_ns
+    ends_ns = [end_ns for span in spans if (end_ns := _find_end_ns(facts, span)) is not None]
+    return from_ns, max(from_ns, min(ends_ns, default=facts.duration_ns))
+
+
+def _find_end_ns(facts: Facts, span: FaultSpan) -> int | None:
+    """Return when a fault ended, or a process that it hit came back. None means that its effect stayed."""
+    ends_ns = [hit.to_ns for hit in facts.interruptions_by(span.start) if hit.to_ns is not None]
+    if span.was_undone:
+        ends_ns.append(span.to_ns)
+    return min(ends_ns, default=None)
+
+
+def _find_gap(facts: Facts, spans: list[FaultSpan]) -> str:
+    """Return why the scenario may cost more than this run shows, as words that follow its name, or ""."""
+    start = facts.start
+    from_ns, to_ns = _find_time_in_effect(facts, spans)
+    needed_ns = min(2 * start.settling_ns, start.lasts_ns)
+    if to_ns - from_ns < needed_ns:
+        return f"needs all its faults in effect for {ceil(needed_ns / SECOND)}s, to show their lasting harm"
+    if facts.was_stopped or (spans and facts.duration_ns < facts.timeline.faults_changed_ns + start.watch_ns):
+        return "is stopped before its faults have shown all their harm"
+    if facts.ends_in_outage or facts.ends_in_split_brain or _has_late_harm(facts, spans):
+        return "still does harm when a run ends" + (f"; {_USE_LASTS}" if spans else "")
+    if _misses_repair(facts, spans):
+        return f"does not show what the end of its faults costs; {_USE_LASTS}"
+    if advice := _advise_on_phase(facts, spans):
+        return f"may hit every seed at the same point between two renewals; try {advice}"
+    if facts.may_miss_outages:
+        return "needs a workload with enough requests to show its harm"
+    return ""
+
+
+def _has_late_harm(facts: Facts, spans: list[FaultSpan]) -> bool:
+    """Return whether a fault that never ended still caused downtime long after it began, without `lasts`."""
+    start = facts.start
+    is_over = spans and all(_find_end_ns(facts, span) is not None for span in spans)
+    has_not_struck = start.faults and not spans  # as a random fault may not
+    if is_over or has_not_struck or start.lasts_ns or not start.incidents_per_year:
+        return False
+    changed_ns = facts.timeline.faults_changed_ns
+    late_ns = changed_ns + max(start.watch_ns, (facts.duration_ns - changed_ns) // 2) if spans else 0
+    return measure_downtime_ns(facts.timeline, late_ns, facts.duration_ns) > 0
+
+
+def _misses_repair(facts: Facts, spans: list[FaultSpan]) -> bool:
+    """Return whether a fault ends in reality, but not in the run.
+
+    A node that was cut off for an hour may depose the leader when it returns. One that was down has no timer
+    running, and joins like a new one.
+    """
+    if not (facts.start.lasts_ns or facts.end.last_repair_ns):
+        return False
+    lasting = [span for span in spans if not span.start.at_once and span.start.category != "crash"]
+    return any(_find_end_ns(facts, span) is None for span in lasting)
+
+
+def _advise_on_phase(facts: Facts, spans: list[FaultSpan]) -> str:
+    """Return the setting that would vary a fault whose cost depends on the time of the last renewal."""
+    for phase in find_untested_phases(facts, "downtime", 0):
+        if phase.worst:
+            return phase.advice
+    # A pause of 1.5 s outlasts a lease of 2 s only if it begins shortly before a renewal.
+    advice = dict(facts.start.aligned_faults)
+    for span in spans:
+        is_brief = span.was_undone and span.to_ns - span.from_ns < facts.start.timeout_ns
+        if is_brief and span.start.fault in advice and facts.reaches_leader(span):
+            return advice[span.start.fault]
+    return ""
