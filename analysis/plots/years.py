@@ -7,7 +7,7 @@ from matplotlib.axes import Axes
 from matplotlib.ticker import MaxNLocator, MultipleLocator
 
 from analysis.compare.dimensions import find_varied_dimensions
-from analysis.compare.year import YEAR_S, Year
+from analysis.compare.year import Year
 from analysis.formatting import format_value
 from analysis.plots.style import (
     HATCHES,
@@ -30,6 +30,7 @@ from analysis.plots.style import (
 from analysis.render import LABELS
 from analysis.tables.per_run import Source, as_sweep
 from sim.escaping import escape
+from sim.trace.records import YEAR_S
 
 _UNITS_S = {"days": 86_400, "hours": 3600, "minutes": 60, "seconds": 1}
 _LONGEST_WHISKER = 4
