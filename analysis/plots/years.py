@@ -4,7 +4,7 @@ from collections.abc import Iterator, Sequence
 
 import numpy as np
 from matplotlib.axes import Axes
-from matplotlib.ticker import MaxNLocator, MultipleLocator
+from matplotlib.ticker import FixedLocator, MaxNLocator, MultipleLocator
 
 from analysis.compare.dimensions import find_varied_dimensions
 from analysis.compare.year import Year
@@ -12,6 +12,7 @@ from analysis.formatting import format_value
 from analysis.plots.style import (
     HATCHES,
     INK,
+    QUIET,
     annotate_row,
     apply_style,
     axes_or_new,
@@ -138,7 +139,11 @@ def _scale(ax: Axes, end_s: float) -> None:
         "top", (lambda time_s: 1 - np.divide(time_s, YEAR_S), lambda share: np.subtract(1, share) * YEAR_S)
     )
     above.set_xlabel("availability")
-    above.xaxis.set_major_locator(MaxNLocator(4, steps=[1, 2, 5, 10]))
+    shares = MaxNLocator(4, steps=[1, 2, 5, 10]).tick_values(1 - end_s / YEAR_S, 1)
+    above.xaxis.set_major_locator(FixedLocator(shares))
+    ax.grid(False)
+    for share in shares:  # a target is an availability, so the grid follows the upper axis
+        ax.axvline((1 - share) * YEAR_S, color=grey(QUIET), linewidth=0.6, zorder=0)
     above.xaxis.set_major_formatter(lambda share, _: f"{100 * share:.12g}%")
 
 

@@ -96,6 +96,25 @@ def test_the_mean_downtime_can_be_drawn_alone() -> None:
     assert read_lines(ax, "A") == [pytest.approx([1.5, 4])]
 
 
+def test_a_metric_has_a_panel_for_each_scenario_in_which_a_protocol_looks_the_same() -> None:
+    """B has no runs in the first scenario, and A none in the second."""
+    summaries = []
+    for scenario, protocols, seconds in [("first", "AC", 1), ("$second$", "BC", 2)]:
+        for protocol in protocols:
+            for latency_ms in (10, 20):
+                summaries.append(at(protocol, latency_ms, failover(seconds * S)))
+                summaries[-1].scenario = scenario
+    ax = draw(*summaries, metric="election_time")
+    panels = ax.figure.axes
+    (legend,) = ax.figure.legends
+    lines = [line for panel in panels for line in panel.get_lines() if line.get_label() == "C"]
+
+    assert list_titles(ax) == ["first", r"\$second\$"]
+    assert [read_lines(panel, "C") for panel in panels] == [[[1, 1]], [[2, 2]]]
+    assert [text.get_text() for text in legend.get_texts()] == ["A", "C", "B"]
+    assert len({(line.get_color(), line.get_marker(), line.get_linestyle()) for line in lines}) == 1
+
+
 def test_lines_differ_in_marker_and_dashes() -> None:
     ax = draw(*[at(label, ms, failover(S)) for label in "ABC" for ms in (10, 20)])
     lines = [line for line in ax.get_lines() if line.get_label() in ("A", "B", "C")]

@@ -120,8 +120,11 @@ def sources() -> dict[str, Any]:
     faults = [{"at": "1s", "crash": "leader", "description": HOSTILE}]
     scenario = {"title": HOSTILE, "duration": "2s", "protocol": "raft", "faults": faults}
     vary = {"description": [HOSTILE, "plain"], "network.latency": ["1ms", "2ms"]}
-    sweep = leadersim.compare(scenario, {HOSTILE: "raft", "other": "raft"}, seeds=1, vary=vary, jobs=1)
-    return dict.fromkeys(plots.KINDS, sweep) | {"lanes": leadersim.run(scenario), "bars": sweep}
+    protocols = {HOSTILE: "raft", "other": "raft"}
+    sweep = leadersim.compare(scenario, protocols, seeds=1, vary=vary, jobs=1)
+    yearly = leadersim.compare(scenario | {"occurs": "1/day"}, protocols, seeds=1, vary=vary, jobs=1)
+    others = {"lanes": leadersim.run(scenario), "bars": sweep, "year": yearly}
+    return dict.fromkeys(plots.KINDS, sweep) | others
 
 
 def draw(kind: str, sources: dict[str, Any]) -> Axes:
