@@ -58,11 +58,11 @@ class _Row(NamedTuple):
     summary: Summary
 
 
-def draw_table(cases: Cases, title: str, warnings: Sequence[str]) -> Axes:
+def draw_table(cases: Cases, title: str, warnings: Sequence[str], has_year: bool) -> Axes:
     """Draw the table, and return the axes of its election times."""
     sheet = Sheet()
     summaries = cases.list_summaries()
-    quantities = choose_quantities(summaries)
+    quantities = choose_quantities(summaries, has_year)
     colors = choose_colors(cases.protocols)
 
     _write_conditions(sheet, cases, title, colors)
@@ -74,7 +74,7 @@ def draw_table(cases: Cases, title: str, warnings: Sequence[str]) -> Axes:
     for y in rules:
         sheet.draw_rule(MARGIN, y, FAINT)
 
-    footnotes = map(" ".join, list_footnotes(summaries))
+    footnotes = map(" ".join, list_footnotes(summaries, has_year))
     sheet.finish([*footnotes, *warnings])
     return sheet.figure.axes[0]
 

@@ -35,7 +35,7 @@ from sim.trace.records import YEAR_S
 
 _UNITS_S = {"days": 86_400, "hours": 3600, "minutes": 60, "seconds": 1}
 _LONGEST_WHISKER = 4
-"""The axis ends at this multiple of the longest bar, so that a vague confidence limit cannot hide the bars."""
+"""The axis ends at this multiple of the longest bar, or a vague confidence limit would hide the bars."""
 
 
 @apply_style

@@ -1,4 +1,4 @@
-"""The plot of the year. A lease is down for as long as its server is, so the lengths of the bars are known."""
+"""The plot of the year. A lease is down while its server is, so the lengths of the bars are known."""
 
 import pytest
 from matplotlib.patches import Rectangle
