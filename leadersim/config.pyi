@@ -369,7 +369,7 @@ class Pysyncobj(_Protocol):
         """
 
 class Raft(_Protocol):
-    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[_duration] | str | _Raft_election_timeout_uniform | _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: _duration | None = None, voter_stickiness: bool | None = None, reads: Literal['log', 'read_index', 'lease', 'unsafe_lease'] | None = None, clock_drift_bound: float | str | float | None = None, leadership_transfer: bool | None = None, membership: Literal['fixed', 'single', 'joint'] | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, election_timeout: Sequence[_duration] | str | _Raft_election_timeout_uniform | _duration | None = None, heartbeat_interval: _duration | None = None, pre_vote: bool | None = None, check_quorum: bool | None = None, leader_lease_timeout: _duration | None = None, voter_stickiness: bool | None = None, priorities: str | None = None, reads: Literal['log', 'read_index', 'lease', 'unsafe_lease'] | None = None, clock_drift_bound: float | str | float | None = None, leadership_transfer: bool | None = None, membership: Literal['fixed', 'single', 'joint'] | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
         r"""Raft: one leader per term, elected by a majority, replicates a log
 
         Args:
@@ -380,6 +380,7 @@ class Raft(_Protocol):
             check_quorum: The leader steps down if it has not heard from a majority during an election timeout.
             leader_lease_timeout: The leader steps down if it has not heard from a majority for this long (hashicorp/raft uses 500ms). Requires check_quorum. Must be longer than two heartbeats and at most the minimum election timeout. With 0, the leader checks for a majority once per election timeout, as in etcd.
             voter_stickiness: A server ignores vote requests if it has heard from a leader within the minimum election timeout. This keeps a removed server from deposing the leader, and lease reads rely on it.
+            priorities: Election priority of each server, such as '3 1 1 0'; the default is 1. Only the order counts: each lower rank waits one minimum election timeout longer. A server with priority 0 never campaigns.
             reads: How reads are served: log (as a log entry), read_index (after a heartbeat round), lease (locally during the leader's lease; requires voter_stickiness) or unsafe_lease (ReadOnlyLeaseBased of etcd's Raft library, which checks no clock and can be stale; requires check_quorum). The etcd server uses read_index.
             clock_drift_bound: How many times faster one server's clock may run than another's: 1.02 allows 2%. With `reads: lease`, the leader divides the length of its lease by this number.
             leadership_transfer: The leader hands leadership to a follower on an admin command, and when it gets SIGTERM.

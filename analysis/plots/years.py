@@ -34,6 +34,7 @@ from sim.escaping import escape
 from sim.trace.records import YEAR_S
 
 _UNITS_S = {"days": 86_400, "hours": 3600, "minutes": 60, "seconds": 1}
+_MAX_GAPS = 3
 _LONGEST_WHISKER = 4
 """The axis ends at this multiple of the longest bar, or a vague confidence limit would hide the bars."""
 
@@ -44,7 +45,7 @@ def year(source: Source, *, ax: Axes | None = None) -> Axes:
 
     The designs are the rows of `Sweep.year`, and the causes are the scenarios, which need the key `occurs`.
     A whisker reaches to the upper 95% confidence limit of the downtime. The upper axis shows the availability
-    that goes with each downtime. If a design's year is unknown, its bar is a lower bound with an arrowhead.
+    that goes with each downtime. If a design's year is unknown, its bar is a lower bound with an arrow.
 
     The x coordinate is in seconds, so `ax.axvline(0.0005 * 365 * 86400)` marks a target of 99.95%. The bars
     are at y = 0, 1, 2 and so on, from the top.
@@ -70,7 +71,7 @@ def year(source: Source, *, ax: Axes | None = None) -> Axes:
     if not years:
         return placeholder(axes_or_new(ax), "no scenario says how often it occurs")
     names = _name_designs(years)
-    notes = list(dict.fromkeys(_list_notes(years)))
+    notes = list(_list_notes(years))
     styles = _choose_styles(years)
     rows_em = measure_rows_em(names, gap_em=2.2)
     ax = axes_or_new(ax, 11 + rows_em + 0.7 * len(styles) + 2.4 * len(notes))
@@ -113,10 +114,12 @@ def _draw_design(ax: Axes, y: int, design: Year, styles: dict[str, tuple[str, st
             left_s += downtime_s
     total = format_value(design.downtime, "seconds")
     if design.gaps:
-        ax.plot(design.downtime, y, marker=9, color=grey(INK), markersize=em(1), clip_on=False)
+        # The bar may be the shortest of all, so the arrow has to show that its end can be anywhere.
+        arrow = {"arrowstyle": "-|>", "linestyle": ":", "color": grey(INK), "shrinkA": 0, "shrinkB": 0}
+        ax.annotate("", (1, y), (design.downtime, y), ax.get_yaxis_transform(), "data", arrow)
         lines = [f"unknown, > {total}"]
     else:
-        whisker = [[0], [max(0, design.downtime_high - design.downtime)]]
+        whisker = np.array([[0], [max(0, design.downtime_high - design.downtime)]])
         ax.errorbar(design.downtime, y, xerr=whisker, color=grey(INK), linewidth=0.8, capsize=em(0.3))
         lines = [f"{total}, ≤ {format_value(design.downtime_high, 'seconds')}"]
     # A design must not win because it has two leaders, or loses data.
@@ -136,7 +139,7 @@ def _scale(ax: Axes, end_s: float) -> None:
     ax.xaxis.set_major_formatter(lambda value, _: f"{value / unit_s:g}")
     ax.set(xlim=(0, end_s), xlabel=f"downtime in an average year ({name})")
     above = ax.secondary_xaxis(
-        "top", (lambda time_s: 1 - np.divide(time_s, YEAR_S), lambda share: np.subtract(1, share) * YEAR_S)
+        "top", (lambda time_s: 1 - np.asarray(time_s) / YEAR_S, lambda share: (1 - np.asarray(share)) * YEAR_S)
     )
     above.set_xlabel("availability")
     shares = MaxNLocator(4, steps=[1, 2, 5, 10]).tick_values(1 - end_s / YEAR_S, 1)
@@ -151,6 +154,8 @@ def _list_notes(years: Sequence[Year]) -> Iterator[str]:
     yield "Incidents are assumed not to overlap."
     if not all(design.gaps for design in years):
         yield "Whiskers and ≤ give the upper 95% confidence limit. It covers the seeds, but not the rates."
-    for design in years:
-        for gap in design.gaps:
-            yield truncate(escape(f"Unknown, because {gap}."), 300)
+    gaps = list(dict.fromkeys(gap for design in years for gap in design.gaps))
+    for gap in gaps[:_MAX_GAPS]:
+        yield truncate(escape(f"Unknown, because {gap}."), 300)
+    if gaps[_MAX_GAPS:]:
+        yield "Print the sweep to read further reasons."

@@ -1,12 +1,14 @@
 """The plot of the guide to a design review."""
 
+from typing import Any
+
 import leadersim
 from analysis import plots
 
 
 def draw() -> bytes:
     """Return the plot as SVG, for the guide's command."""
-    protocols = {
+    protocols: dict[str, Any] = {
         "raft": "raft",
         "lease": {"name": "lease", "nodes": 4},
         "zookeeper": {"name": "zookeeper", "nodes": 4},

@@ -61,7 +61,7 @@ def test_the_upper_axis_shows_the_availability_of_each_downtime(sweep) -> None:
 
 def test_an_unknown_year_says_why_and_has_no_confidence_limit(sweep) -> None:
     ax = plots.year(sweep)
-    known, unknown = (text.get_text() for text in ax.texts[:2])
+    known, unknown, _ = filter(None, (text.get_text() for text in ax.texts))
 
     assert "≤" in known
     assert unknown.startswith("unknown, >")
