@@ -775,7 +775,7 @@ class Scenario(_Scenario):
             nodes: message processing time and start time of processes
             liveness: a test of recovery: end all faults at a given time, then require a working leader by a deadline
             faults: the faults to inject; each says when it happens (such as `at: 10s`) and what happens (such as `crash: leader`)
-            occurs: how often this happens in reality, such as 4/year; `compare` then adds up a year
+            occurs: how often this happens in reality, such as 4/year; a sweep then adds up a year
             lasts: with `occurs`: how long the faults last in reality, such as 1h, if they are simulated for less
             stop_when: event that ends the run early; if there is split brain at that moment, the run continues for one more client_timeout
             stop_after_faults: end the run this long after its last fault has ended (or begun, if it has no duration)

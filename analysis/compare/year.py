@@ -42,6 +42,7 @@ class Year(NamedTuple):
 
     def as_row(self) -> Row:
         """Return its columns in `Sweep.year`. A lower bound must not pass for a total."""
+        largest = max(self.downtimes, key=self.downtimes.__getitem__)
         totals = {
             "downtime": self.downtime,
             "availability": 1 - self.downtime / YEAR_S,
@@ -51,7 +52,7 @@ class Year(NamedTuple):
         return {
             "verdict": self.verdict,
             **(dict.fromkeys(totals) if self.gaps else totals),
-            "largest_cause": max(self.downtimes, key=self.downtimes.__getitem__) if self.downtime else "",
+            "largest_cause": largest if self.downtime and not self.gaps else "",
             "gaps": "; ".join(self.gaps),
             "causes": dict(self.downtimes),
         }
@@ -184,31 +185,45 @@ def _list_protocol_settings(values: Mapping[str, object]) -> set[tuple[str, str]
     return set(flatten_settings(values.get("protocol"), "protocol"))
 
 
-def describe_years(years: Sequence[Year], scenarios: Scenarios) -> Section:
+def describe_years(years: Sequence[Year], scenarios: Scenarios, verbose: bool = False) -> Section:
     """Return the table of the designs, what it counts, and why any total is unknown."""
-    firsts = [year.first for year in years]
-    by = dimensions(firsts)[1:]
-    columns = [Column(fill(each.name, 10, break_long_words=False), names_row=True) for each in by]
-    rows = [[each.text_of[year.first] for each in by] + _format(year) for year in years]
-    availability = fill(availability_title(list(scenarios)), 12)
-    for title in ("downtime", availability, "at least,\n95% sure", "split\nbrain"):
-        columns.append(Column(title, "number"))
-    columns.append(Column("largest cause"))
-    if any(year.verdict != "pass" for year in years):
-        columns.insert(len(by), Column("verdict", "number"))
-        for row, year in zip(rows, years, strict=True):
-            row.insert(len(by), "ok" if year.verdict == "pass" else LABELS[year.verdict])
-
     incidents = [
         _describe(each.scenario, values) for each, values in scenarios.items() if values.get("occurs")
     ]
-    counted = Paragraph(f"It counts {'; '.join(dict.fromkeys(incidents))}.", minor=True)
-    blocks: list[Block] = [Table(columns, rows), counted]
+    blocks: list[Block] = [
+        _tabulate(years, availability_title(list(scenarios)), verbose),
+        Paragraph(f"It counts {'; '.join(dict.fromkeys(incidents))}.", minor=True),
+    ]
+    firsts = [year.first for year in years]
     varied = [each for each in find_varied_dimensions(firsts) if each.path != "scenario"]
-    for gap in dict.fromkeys(gap for year in years for gap in year.gaps):
-        designs = describe_configurations([year.first for year in years if gap in year.gaps], firsts, varied)
-        blocks.append(Paragraph(f"Unknown{designs and f' for {designs}'}, because {gap}."))
+
+    def name_designs(gap: str) -> str:
+        return describe_configurations([year.first for year in years if gap in year.gaps], firsts, varied)
+
+    gaps = dict.fromkeys(gap for year in years for gap in year.gaps)
+    for designs, own in group_by(gaps, name_designs).items():
+        subject = f"Unknown for {designs}" if designs else "Unknown"
+        blocks.append(Paragraph(f"{subject}, because {'. Also, '.join(own)}."))
     return Section("An average year, if no two incidents overlap", blocks)
+
+
+def _tabulate(years: Sequence[Year], availability: str, verbose: bool) -> Table:
+    by = dimensions([year.first for year in years])[1:]
+    columns = [Column(fill(each.name, 10, break_long_words=False), names_row=True) for each in by]
+    rows = [[each.text_of[year.first] for each in by] for year in years]
+    if any(year.verdict != "pass" for year in years):
+        columns.append(Column("verdict", "number"))
+        for row, year in zip(rows, years, strict=True):
+            row.append("ok" if year.verdict == "pass" else LABELS[year.verdict])
+    short_title = fill(availability.replace("availability", "avail."), 7)
+    columns += [
+        Column("downtime", "number"),
+        Column(fill(availability, 12), "number", short_title=short_title),
+        Column("at least,\n95% sure", "number"),
+        Column("split\nbrain", "number"),
+        Column("largest\ncause", importance=None if verbose else 0),
+    ]
+    return Table(columns, [row + _format(year) for row, year in zip(rows, years, strict=True)])
 
 
 def _describe(name: str, values: Mapping[str, Any]) -> str:

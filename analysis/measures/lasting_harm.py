@@ -53,7 +53,8 @@ def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
 
     begun_ns = spans[0].from_ns if spans else 0
     last_ns = max((span.to_ns for span in spans), default=facts.duration_ns)
-    whole_s = (min(last_ns + start.watch_ns, facts.duration_ns) - begun_ns) / SECOND + further_s
+    over_ns = max(min(last_ns + start.watch_ns, facts.duration_ns), facts.end.last_repair_ns)
+    whole_s = (over_ns - begun_ns) / SECOND + further_s
     return {
         "yearly_downtime": start.incidents_per_year * downtime_s,
         "yearly_split_brain": start.incidents_per_year * split_s,

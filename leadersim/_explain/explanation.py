@@ -42,7 +42,7 @@ from sim.interface import one_call
 from sim.invariants import PROPERTIES
 from sim.kernel.run_limits import EVENTS_MAX, work_s
 from sim.scenario import Scenario
-from sim.scenario.model import write_warm_up
+from sim.scenario.model import YEAR_KEYS, write_warm_up
 from sim.syntax.trust import Trusted
 from sim.syntax.yaml_document import to_yaml
 from sim.trace.expectation import VIOLATION_PREFIX
@@ -98,7 +98,8 @@ def explain(
         (None, 'pass')
     """
     loaded = load(scenario, overrides, protocol=protocol, trusted=trusted)
-    case = {**loaded.as_dict(), "seed": loaded.seed if seed is None else seed}
+    case = {key: value for key, value in loaded.as_dict().items() if key not in YEAR_KEYS}
+    case["seed"] = loaded.seed if seed is None else seed
     case.setdefault("warm_up", write_warm_up(loaded))
     origin = find_command(loaded)
     code = UserCode.of(case)

@@ -1,29 +1,36 @@
 """The total of a year. The right answers follow from the scenarios: a lease is down while its server is."""
 
-from __future__ import annotations
-
+import json
 from math import isnan
-from pathlib import Path
-from typing import Any
 
 import pytest
 
 import leadersim
-from analysis.sweep import Sweep
+from analysis.render import markdown
 from sim.errors import ScenarioError, UserError
 
+pytestmark = pytest.mark.slow
+
+HOUR = 3600
+YEAR = 365 * 24 * HOUR
 OFF = {"at": "2s..5s", "power_off": "s1", "for": "12s"}
+FAILOVER = OFF | {"power_off": "leader"}
+LEASE = {"name": "lease", "timeout": "2s", "nodes": 2}
 WRITES = {"name": "database-primary", "rate": "4/s", "fenced": True}
+LOSSY = {"network": {"loss": "30%"}, "workload": WRITES}
 
 
-def incident(*faults: dict[str, str], **keys: Any) -> dict[str, Any]:
-    protocol = {"name": "lease", "timeout": "2s", "nodes": 2}
-    stated = {"name": "outage", "duration": "25s", "protocol": protocol, "occurs": "4/year", "lasts": "1h"}
+def incident(*faults, **keys):
+    stated = {"name": "outage", "duration": "25s", "protocol": LEASE, "occurs": "4/year", "lasts": "1h"}
     values = stated | {"faults": list(faults or [OFF])} | keys
     return {key: value for key, value in values.items() if value is not None}
 
 
-def measure(*scenarios: dict[str, Any], **arguments: Any) -> Sweep:
+def quiet(**keys):
+    return incident(name="quiet", faults=None, occurs=None, lasts=None, **keys)
+
+
+def measure(*scenarios, **arguments):
     return leadersim.sweep(list(scenarios), seeds=2, jobs=1, **arguments)
 
 
@@ -31,80 +38,203 @@ def measure(*scenarios: dict[str, Any], **arguments: Any) -> Sweep:
     "scenario",
     [
         incident(),
-        incident(duration="60s"),
         incident(duration="10s"),
         incident({"at": "2s", "crash": "s1"}, {"at": "14s", "restart": "s1"}, duration="60s"),
-        incident({"at": "2s", "crash": "n1"}, OFF | {"at": "3s"}, duration="60s"),
+        incident({"at": "2s", "crash": "n1"}, OFF | {"at": "3s..6s"}, duration="60s"),
+        # The requests of the last second succeed in time, which is a quarter of the steady half.
+        incident(
+            {"at": "2s..5s", "disk": {"of": "all", "stall": True}, "for": "8s"},
+            protocol={"name": "raft", "timeout": "1s", "nodes": 3},
+            workload=WRITES,
+        ),
     ],
 )
-def test_an_outage_that_lasts_as_long_as_its_fault_is_extended(scenario: dict[str, Any]) -> None:
-    assert measure(scenario).year.downtime[0] == pytest.approx(4 * 3600, abs=20)
+def test_an_outage_that_lasts_as_long_as_its_fault_is_extended(scenario):
+    assert measure(scenario).year.downtime[0] == pytest.approx(4 * HOUR, abs=20)
 
 
-def test_a_failover_is_not_extended() -> None:
-    assert 4 < measure(incident(OFF | {"power_off": "leader"})).year.downtime[0] < 12
+def test_a_failover_is_not_extended():
+    """A lease of 2 s, which is renewed three times as often, is replaced after 1.3 to 2.1 s."""
+    assert 4 * 1.3 < measure(incident(FAILOVER)).year.downtime[0] < 4 * 2.2
 
 
-def test_split_brain_is_extended() -> None:
+def test_a_partial_outage_is_extended_by_its_share():
+    cut = {"at": "2s..5s", "isolate": "c1", "for": "12s"}
+    sweep = measure(incident(cut, workload=WRITES | {"clients": 2}))
+
+    assert sweep.year.downtime[0] == pytest.approx(4 * HOUR / 2, abs=20)
+
+
+def test_a_short_fault_that_lasts_as_long_as_simulated_needs_no_steady_half():
+    """The lease outlives its server by at most 2 s, and is taken again at once."""
+    assert 4 * 3 < measure(incident(OFF | {"for": "5s"}, lasts="5s")).year.downtime[0] < 4 * 6
+
+
+def test_a_failed_design_keeps_its_numbers_and_its_split_brain_is_extended():
     isolation = {"at": "2s", "isolate": "leader", "for": "30s"}
     sweep = measure(incident(isolation, protocol={"name": "bully", "timeout": "2s"}, duration="40s"))
 
-    assert sweep.year.split_brain_time[0] == pytest.approx(4 * 3600, abs=20)
+    assert sweep.year.split_brain_time[0] == pytest.approx(4 * HOUR, abs=20)
+    assert sweep.year.verdict[0] == "fail"
+    assert "FAILED" in sweep.as_dict()["text"]["figures"][-1]["blocks"][0]["rows"][0]
+
+
+def test_the_causes_add_up_to_the_downtime():
+    year = measure(incident(), incident(name="rare", occurs="1/year", lasts="2h")).year.iloc[0]
+
+    assert year.causes == pytest.approx(
+        {"outage": 4 * HOUR, "rare": 2 * HOUR, "time without faults": 0}, abs=20
+    )
+    assert year.availability == pytest.approx(1 - sum(year.causes.values()) / YEAR, abs=1e-12)
+    assert year.largest_cause == "outage"
+
+
+ISOLATION = {"at": "2s..5s", "isolate": "leader"}
+SLOW_FLAP = {"at": "2s..5s", "flap": {"between": ["s1", "others"], "up": "25s", "down": "5s"}, "for": "12s"}
+RESTARTED_EARLY = [{"at": "2s", "crash": "s1"}, {"at": "6s", "restart": "s1"}, FAILOVER | {"at": "9s..12s"}]
+ALIGNED = [{"at": "2s", "stop": "leader", "for": "1s"}, {"at": "12s", "power_off": "leader"}]
+BRIEF_PAUSE = {"at": "5s", "pause": "leader", "for": "1500ms"}
 
 
 @pytest.mark.parametrize(
     ("scenarios", "gap"),
     [
         ([incident(protocol={"name": "lease", "timeout": "60s"})], "in effect for 240s"),
+        ([incident(SLOW_FLAP)], "in effect for 600s"),
+        ([incident(*RESTARTED_EARLY)], "in effect for 8s"),
         ([incident(OFF | {"for": "1h"}, lasts=None)], "still does harm"),
         ([incident({"at": "2s", "loss": "30%"}, lasts=None, workload=WRITES)], "still does harm"),
+        ([incident(ISOLATION, lasts=None, stop_after_faults="500ms")], "is stopped"),
+        ([incident(ISOLATION)], "the end of its faults"),
+        ([incident(ISOLATION | {"for": "1h"}, lasts=None)], "the end of its faults"),
+        ([incident(*ALIGNED, lasts=None)], "same point between two renewals"),
+        ([incident(BRIEF_PAUSE, lasts=None, warm_up="0s")], "same point between two renewals"),
         ([incident({"at": "2s", "loss": "30%", "for": "12s"})], "needs a workload"),
+        ([incident(expect={"downtime.p99": "< 1h"})], "is inconclusive"),
         ([incident(), incident(name="other", occurs=None, lasts=None)], "other has no `occurs`"),
         ([incident(), incident(name="other", protocol="zookeeper")], "other was not run"),
-        ([incident(OFF | {"at": "0s"})], "time without faults"),
-        ([incident(network={"loss": "3%"}, workload=WRITES)], "time without faults"),
+        ([incident(), incident(name="other", protocol=LEASE | {"nodes": 3})], "differ in protocol.nodes"),
+        ([incident(OFF | {"at": "0s"})], "no time without faults was seen"),
+        ([incident(**LOSSY)], "add a long copy"),
+        ([incident(**LOSSY), quiet(workload=WRITES)], "add a long copy"),
     ],
 )
-def test_a_total_that_may_be_too_low_is_unknown(scenarios: list[dict[str, Any]], gap: str) -> None:
+def test_a_total_that_may_be_too_low_is_unknown(scenarios, gap):
     year = measure(*scenarios).year.iloc[0]
 
     assert gap in year.gaps
     assert isnan(year.availability)
+    assert isnan(year.availability_low)
 
 
-def test_harm_without_faults_counts_for_the_whole_year() -> None:
-    year = measure(incident(OFF | {"at": "10s"}, workload=WRITES, network={"loss": "30%"})).year.iloc[0]
+def test_only_the_design_whose_timeout_hides_the_outage_is_unknown():
+    sweep = measure(incident(), vary={"timeout": ["1s", "20s"]})
 
-    assert year.largest_cause == "time without faults"
-
-
-def test_few_seeds_cannot_rule_out_that_an_incident_is_an_outage() -> None:
-    year = measure(incident(OFF | {"power_off": "leader"})).year.iloc[0]
-
-    assert year.availability_low < 1 - 0.8 * 4 / 8760 < year.availability
+    assert sweep.year.availability.isna().tolist() == [False, True]
+    assert "Unknown for timeout=20s" in str(sweep)
 
 
-def test_a_saved_sweep_has_the_same_year(tmp_path: Path) -> None:
+def test_a_design_with_missing_runs_is_unknown():
+    sweep = measure(incident())
+    sweep = type(sweep)(sweep._summaries, planned=3, _scenarios=sweep._scenarios)
+
+    assert (sweep.year.verdict[0], sweep.year.gaps[0]) == ("inconclusive", "some runs are missing")
+
+
+def test_an_exception_in_the_warm_up_leaves_the_year_unknown(monkeypatch):
+    monkeypatch.setattr("sim.nodes.node.Node.start", lambda *_: 1 / 0)
+    sweep = measure(incident())
+
+    assert "raised an exception" in sweep.year.gaps[0]
+    assert "unknown" in str(sweep)
+
+
+def test_downtime_without_faults_counts_for_the_whole_year_and_is_not_diluted():
+    clean = quiet(workload=WRITES, duration="100s") | {"name": "clean"}
+    sweep = measure(incident(), quiet(**LOSSY), clean)
+
+    lossy = sweep.table("runs").query("scenario == 'quiet'")
+    share = lossy.downtime.sum() / lossy.period.sum()
+    assert sweep.year.causes[0]["time without faults"] == pytest.approx(share * YEAR)
+
+
+def test_the_first_election_is_not_counted_for_the_whole_year():
+    raft = {"name": "raft", "timeout": "1s", "nodes": 3}
+    sweep = measure(incident(FAILOVER | {"at": "5s..8s"}, protocol=raft, warm_up="100ms"))
+
+    assert sweep.year.causes[0]["time without faults"] == 0
+
+
+def test_few_seeds_cannot_rule_out_that_an_incident_is_an_outage():
+    """Two seeds miss, with a chance of 2.5%, what happens in 84% of all seeds."""
+    year = measure(incident(FAILOVER)).year.iloc[0]
+
+    assert (1 - year.availability_low) * YEAR == pytest.approx((1 - 0.025**0.5) * 4 * HOUR, rel=0.01)
+
+
+def test_every_output_has_the_year_in_place_of_the_mean_availability(tmp_path):
+    """Four hours are 99.9543% of a year."""
     sweep = measure(incident(), vary={"timeout": ["1s", "2s"]}, out=tmp_path)
+    saved = leadersim.read(tmp_path)
 
-    assert leadersim.read(tmp_path).year.equals(sweep.year)
-    assert "99.954%" in str(sweep)
-
-
-def test_the_contender_beside_the_server_does_not_always_lead() -> None:
-    regions = {"place": {"n1": "near", "n2": "far"}, "matrix": {"near": {"far": "80ms"}}}
-    sweep = leadersim.sweep(incident(network={"regions": regions}), seeds=10, jobs=1)
-
-    assert set(sweep.table("leaderships").groupby("seed").node.first()) == {"n1", "n2"}
-    assert sweep.result(seed=3).seed == 3
+    assert saved.year.equals(sweep.year)
+    assert [row["downtime"] for row in json.loads(json.dumps(saved.as_dict()))["year"]] == [
+        *sweep.year.downtime
+    ]
+    for text in (str(saved), markdown.render(saved._answer()), leadersim.report(saved)):
+        assert "99.954%" in text
+    assert not any("leader" in title for title in saved.as_dict()["text"]["figures"][0]["columns"])
 
 
-def test_a_year_needs_occurs() -> None:
+def test_the_keys_change_no_run_and_without_them_no_year_is_measured():
+    plain = measure(incident(occurs=None, lasts=None))
+
+    assert plain.runs.equals(measure(incident()).runs)
+    assert plain.table("runs").quiet_time.isna().all()
+    assert "year" not in plain.as_dict()
     with pytest.raises(UserError, match="occurs"):
-        _ = measure(incident(occurs=None, lasts=None)).year
+        _ = plain.year
 
 
-@pytest.mark.parametrize("keys", [{}, {"lasts": None}])
-def test_an_endless_series_is_not_one_incident(keys: dict[str, None]) -> None:
-    with pytest.raises(ScenarioError, match="recurring"):
-        measure(incident({"every": "10s", "power_off": "s1", "for": "5s"}, **keys))
+@pytest.mark.parametrize(
+    ("scenario", "message"),
+    [
+        (
+            incident({"every": "10s", "until": "20s", "power_off": "s1", "for": "5s"}),
+            "cannot extend a recurring",
+        ),
+        (incident({"every": "10s", "power_off": "s1", "for": "5s"}, lasts=None), "needs an `until`"),
+        (incident(occurs=None), "`lasts` needs `occurs`"),
+        (incident(lasts="5s"), "can only lengthen"),
+    ],
+)
+def test_a_scenario_that_is_not_one_incident_is_refused(scenario, message):
+    with pytest.raises(ScenarioError, match=message):
+        leadersim.load(scenario)
+
+
+@pytest.mark.parametrize("name", ["raft", "lease", "zookeeper"])
+def test_the_sum_agrees_with_one_long_run_of_random_faults(name):
+    """Each incident `occurs` as often as it did in the long run, whose counts alone vary by more than 15%.
+
+    The failovers and the outages each cause much of the downtime, so that neither can hide the other.
+    """
+    protocol = {"name": name, "timeout": "4s", "nodes": 5}
+    kinds = [
+        ({"power_off": "leader"}, "12/h", "32s", "80s"),
+        ({"pause": "leader"}, "25/h", "3s", "3s"),
+        ({"power_off": "majority"}, "3/h", "32s", "80s"),
+    ]
+    faults = [fault | {"rate": rate, "for": real} for fault, rate, _, real in kinds]
+    long = leadersim.sweep({"protocol": protocol, "duration": "1h", "faults": faults}, seeds=1, jobs=1)
+    incidents = []
+    for index, (fault, _, simulated, real) in enumerate(kinds):
+        occurs = f"{long.table('faults').hits[index]}/h"
+        once = fault | {"at": "2s..5s", "for": simulated}
+        incidents.append(incident(once, name=f"kind-{index}", protocol=protocol, occurs=occurs, lasts=real))
+
+    year = leadersim.sweep(incidents, seeds=10, jobs=1).year.iloc[0]
+
+    print(name, year.downtime / YEAR * HOUR, long.runs.downtime[0], year.causes, year.gaps)
+    assert year.downtime / YEAR * HOUR == pytest.approx(long.runs.downtime[0], rel=0.15)
+    assert 0.25 < year.causes["kind-2"] / year.downtime < 0.75
