@@ -139,7 +139,8 @@ def _scale(ax: Axes, end_s: float) -> None:
     ax.xaxis.set_major_formatter(lambda value, _: f"{value / unit_s:g}")
     ax.set(xlim=(0, end_s), xlabel=f"downtime in an average year ({name})")
     above = ax.secondary_xaxis(
-        "top", (lambda time_s: 1 - np.asarray(time_s) / YEAR_S, lambda share: (1 - np.asarray(share)) * YEAR_S)
+        "top",
+        (lambda time_s: 1 - np.asarray(time_s) / YEAR_S, lambda share: (1 - np.asarray(share)) * YEAR_S),
     )
     above.set_xlabel("availability")
     shares = MaxNLocator(4, steps=[1, 2, 5, 10]).tick_values(1 - end_s / YEAR_S, 1)

@@ -36,8 +36,8 @@ from tools.documents.diagrams import FILE
 EVIDENCE = [ROOT / "validation" / name for name in ("comparisons.md", "gallery.md", "upstream-bugs.md")]
 """The pages outside docs/ that have the details behind the accuracy page and the list of bugs."""
 PAGES = [ROOT / "README.md", *DOCUMENTS, *EVIDENCE]
-LONG = ("check",)
-"""The pages whose commands simulate for minutes, and are therefore left to the soak."""
+LONG = ("check", "design-review")
+"""The pages whose screens simulate for a minute or more, and are therefore left to the soak."""
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"^\$ ((?:leadersim|pytest) (?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)
 FENCED = re.compile(r"^( *```+)(.*)\n((?s:.*?))^\1$", re.MULTILINE)
@@ -212,6 +212,7 @@ SMALLER = {
     r"10\.0\.0\.1": "127.0.0.1",
     r"--seeds \d+": "--seeds 3",
     r"^leadersim compare": r"\g<0> --seeds 3",
+    r"(mine/ .*--seeds) 3": r"\1 1",  # the design review has 36 configurations
     # The page's screen has the whole incident. The two faults of this one are closer together.
     r"^leadersim explain incident\.yaml": (
         r"\g<0> --jobs 1 --set workload.rate=0.5/s --set duration=110s --set faults.1.at=14:01:45"
