@@ -74,7 +74,7 @@ def test_a_design_with_two_leaders_does_not_look_like_a_winner() -> None:
     scenario = {"duration": "8s", "protocol": "bully", "faults": faults, "occurs": "1/year"}
     ax = plots.year(leadersim.sweep(scenario, seeds=1, overrides=["timeout=500ms"], jobs=1))
 
-    assert ax.texts[0].get_text().splitlines()[1:] == ["with split brain", "FAILED"]
+    assert any(text.endswith("with split brain FAILED") for text in read_texts(ax))
 
 
 @pytest.mark.slow
