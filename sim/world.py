@@ -124,7 +124,7 @@ class World(Protocol):
     nodes: dict[str, Node]  # all nodes by name, including clients and resources
     network: Network
     has_duplication_begun: bool  # whether a fault has begun that duplicates messages
-    effective_faults: set[int]  # the indexes of the user's own faults whose `begin` has changed something
+    effective_faults: set[int]  # the indexes of the link faults and users' faults that have changed something
     trace: Trace
     seed: Seed
     regions: dict[str, str]  # node -> region

@@ -9,6 +9,7 @@ import leadersim
 from protocols.api import MS
 from sim.cluster.cluster import Cluster
 from sim.errors import ScenarioError
+from sim.network.spec import Loss
 from tests.support.faults import at, scenario, world
 
 PERCENT = 10_000_000
@@ -134,3 +135,27 @@ def test_a_milder_fault_does_not_heal_a_link(only: dict[str, str], later: dict[s
     faults = [silence, {"at": "1100ms..1200ms", "for": "8s", **later}]
 
     assert leadersim.run(CRASH | {"faults": faults}).metrics["leader_changes"]
+
+
+@pytest.mark.parametrize(
+    ("usual", "fault", "field", "worse"),
+    [
+        ({"loss": "20%"}, {"loss": "1%"}, "loss", Loss(0.2)),
+        ({"loss": "1%"}, {"loss": "20%"}, "loss", Loss(0.2)),
+        ({"bandwidth": "1kB/s"}, {"degrade": {"bandwidth": "9kB/s"}}, "bytes_per_second", 1000),
+        ({"bandwidth": "9kB/s"}, {"degrade": {"bandwidth": "1kB/s"}}, "bytes_per_second", 1000),
+    ],
+)
+def test_a_link_keeps_its_own_loss_or_bandwidth_if_that_is_worse(usual, fault, field, worse):
+    cluster = at(world([{"at": "1s", "for": "2s", **fault}], network=usual), 1500)
+
+    assert getattr(cluster.network.link("n1", "n2")._lane_of(object()).spec, field) == worse
+
+
+@pytest.mark.parametrize(
+    ("latency", "status"), [("20ms", "inconclusive"), ("30ms", "inconclusive"), ("0ms..40ms", "pass")]
+)
+def test_a_latency_that_slows_no_link_is_without_effect(latency, status):
+    changes = {"network": {"latency": "30ms"}, "faults": [{"at": "1s", "latency": latency}]}
+
+    assert leadersim.run(CRASH | changes).status == status

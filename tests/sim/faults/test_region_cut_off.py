@@ -87,3 +87,20 @@ def test_a_guessed_form_of_regions_is_shown_the_right_one_once(guess: dict[str, 
         leadersim.load({"duration": "1s", "protocol": "raft"} | guess)
 
     assert str(caught.value).count("network: {regions: {place:") == 1
+
+
+@pytest.mark.parametrize(
+    ("place", "fault", "status"),
+    [
+        ({}, {"partition": ["region east", "others"]}, "inconclusive"),
+        ({}, {"partition": ["region east", "region west"]}, "inconclusive"),
+        ({}, {"cut": {"from": "region east", "to": "others"}}, "inconclusive"),
+        ({}, {"partition": ["region east", ["others", "r1"]]}, "pass"),
+        ({}, {"isolate": "region east"}, "pass"),
+        ({"r1": "eu"}, {"partition": ["region east", "others"]}, "pass"),
+    ],
+)
+def test_a_store_in_no_region_leaves_a_partition_of_regions_undecided(place, fault, status):
+    scenario = build("lease", place, fault) | {"expect": {"longest_outage": "< 3s"}}
+
+    assert leadersim.run(scenario).status == status
