@@ -235,6 +235,5 @@ def test_the_sum_agrees_with_one_long_run_of_random_faults(name):
 
     year = leadersim.sweep(incidents, seeds=10, jobs=1).year.iloc[0]
 
-    print(name, year.downtime / YEAR * HOUR, long.runs.downtime[0], year.causes, year.gaps)
     assert year.downtime / YEAR * HOUR == pytest.approx(long.runs.downtime[0], rel=0.15)
     assert 0.25 < year.causes["kind-2"] / year.downtime < 0.75
