@@ -228,10 +228,9 @@ def _tabulate(years: Sequence[Year], availability: str, verbose: bool) -> Table:
 
 def _describe(name: str, values: Mapping[str, Any]) -> str:
     """Return words such as "link-cut 4/year for 30s", so that a forgotten `lasts` is seen."""
-    lengths = [values["lasts"]] if values.get("lasts") else []
-    if not lengths:
-        lengths = [text for path, text in flatten_settings(values.get("faults")) if "for" in path.split(".")]
-    length = f"for {' and '.join(map(str, dict.fromkeys(lengths)))}" if lengths else "as simulated"
+    lengths = [values.get("lasts") or fault.get("for") for fault in values.get("faults") or [{}]]
+    is_stated = all(isinstance(length, str) for length in lengths)
+    length = f"for {' and '.join(dict.fromkeys(lengths))}" if is_stated else "as simulated"
     return f"{name} {values['occurs']} {length}"
 
 

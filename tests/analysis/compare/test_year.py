@@ -134,6 +134,14 @@ def test_only_the_design_whose_timeout_hides_the_outage_is_unknown():
     assert "Unknown for timeout=20s" in str(sweep)
 
 
+def test_the_screen_lists_the_lengths_that_it_used():
+    forgotten = incident(name="forgotten", lasts=None)
+    endless = incident({"at": "2s..5s", "power_off": "leader"}, name="endless", lasts=None)
+    text = " ".join(str(measure(incident(), forgotten, endless)).split())
+
+    assert "outage 4/year for 1h; forgotten 4/year for 12s; endless 4/year as simulated" in text
+
+
 def test_a_design_with_missing_runs_is_unknown():
     sweep = measure(incident())
     sweep = type(sweep)(sweep._summaries, planned=3, _scenarios=sweep._scenarios)
