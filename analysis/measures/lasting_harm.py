@@ -18,16 +18,21 @@ from analysis.measures.uncertainty import measure_delay_s
 from analysis.measures.untested_phases import find_untested_phases
 from protocols.api import SECOND
 
+_COLUMNS = (
+    "yearly_downtime", "yearly_split_brain", "yearly_exposure", "year_gap",
+    "quiet_time", "quiet_downtime", "quiet_split_brain", "watch_length", "may_fail_by_chance",
+)  # fmt: skip
 _USE_LASTS = "end its faults within the run, with `for`, and state their real length in `lasts`"
 
 
 def measure_for_year(facts: Facts) -> Row:
-    """Return the columns of `runs` that a year needs. A run with faults and without `occurs` has none."""
+    """Return the columns of `runs` for a year. They are None if the run has faults, but no `occurs`."""
     start = facts.start
+    row: Row = dict.fromkeys(_COLUMNS)
     if start.faults and not start.incidents_per_year:
-        return {}
+        return row
     spans = [span for span in facts.faults if not (span.start.missed or span.is_repair)]
-    row = {"year_gap": _find_gap(facts, spans)}
+    row["year_gap"] = _find_gap(facts, spans)
     if start.incidents_per_year:
         row |= _measure_incident(facts, spans)
     if start.faults or not start.incidents_per_year:  # otherwise its settings are the incident
