@@ -50,11 +50,9 @@ def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
     further_s = max(0, start.lasts_ns - (to_ns - from_ns)) / SECOND
     if further_s and to_ns - from_ns >= 2 * start.settling_ns:
         middle_ns = (from_ns + to_ns) // 2
-        # A request that is sent just before a repair succeeds in time, which hides the end of an outage.
-        end_ns = to_ns - start.client_timeout_ns
-        scale = further_s / (end_ns - middle_ns)
-        downtime_s += scale * measure_downtime_ns(facts.timeline, middle_ns, end_ns)
-        split_s += scale * _measure_split_brain_ns(facts, middle_ns, end_ns)
+        scale = further_s / (to_ns - middle_ns)
+        downtime_s += scale * measure_downtime_ns(facts.timeline, middle_ns, to_ns)
+        split_s += scale * _measure_split_brain_ns(facts, middle_ns, to_ns)
 
     begun_ns = spans[0].from_ns if spans else 0
     last_ns = max((span.to_ns for span in spans), default=facts.duration_ns)

@@ -41,7 +41,6 @@ def measure(*scenarios, **arguments):
         incident(duration="10s"),
         incident({"at": "2s", "crash": "s1"}, {"at": "14s", "restart": "s1"}, duration="60s"),
         incident({"at": "2s", "crash": "n1"}, OFF | {"at": "3s..6s"}, duration="60s"),
-        # The requests of the last second succeed in time, which is a quarter of the steady half.
         incident(
             {"at": "2s..5s", "disk": {"of": "all", "stall": True}, "for": "8s"},
             protocol={"name": "raft", "timeout": "1s", "nodes": 3},
