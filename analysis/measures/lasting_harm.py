@@ -18,16 +18,21 @@ from analysis.measures.uncertainty import measure_delay_s
 from analysis.measures.untested_phases import find_untested_phases
 from protocols.api import SECOND
 
+_COLUMNS = (
+    "yearly_downtime", "yearly_split_brain", "yearly_exposure", "year_gap",
+    "quiet_time", "quiet_downtime", "quiet_split_brain", "watch_length", "may_fail_by_chance",
+)  # fmt: skip
 _USE_LASTS = "end its faults within the run, with `for`, and state their real length in `lasts`"
 
 
 def measure_for_year(facts: Facts) -> Row:
-    """Return the columns of `runs` that a year needs. A run with faults and without `occurs` has none."""
+    """Return the columns of `runs` for a year. They are None if the run has faults, but no `occurs`."""
     start = facts.start
+    row: Row = dict.fromkeys(_COLUMNS)
     if start.faults and not start.incidents_per_year:
-        return {}
+        return row
     spans = [span for span in facts.faults if not (span.start.missed or span.is_repair)]
-    row = {"year_gap": _find_gap(facts, spans)}
+    row["year_gap"] = _find_gap(facts, spans)
     if start.incidents_per_year:
         row |= _measure_incident(facts, spans)
     if start.faults or not start.incidents_per_year:  # otherwise its settings are the incident
@@ -45,11 +50,9 @@ def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
     further_s = max(0, start.lasts_ns - (to_ns - from_ns)) / SECOND
     if further_s and to_ns - from_ns >= 2 * start.settling_ns:
         middle_ns = (from_ns + to_ns) // 2
-        # A request that is sent just before a repair succeeds in time, which hides the end of an outage.
-        end_ns = to_ns - start.client_timeout_ns
-        scale = further_s / (end_ns - middle_ns)
-        downtime_s += scale * measure_downtime_ns(facts.timeline, middle_ns, end_ns)
-        split_s += scale * _measure_split_brain_ns(facts, middle_ns, end_ns)
+        scale = further_s / (to_ns - middle_ns)
+        downtime_s += scale * measure_downtime_ns(facts.timeline, middle_ns, to_ns)
+        split_s += scale * _measure_split_brain_ns(facts, middle_ns, to_ns)
 
     begun_ns = spans[0].from_ns if spans else 0
     last_ns = max((span.to_ns for span in spans), default=facts.duration_ns)
