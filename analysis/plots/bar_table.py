@@ -109,7 +109,7 @@ def _write_conditions(sheet: Sheet, cases: Cases, title: str, colors: Mapping[st
     """Write the title and the conditions, and to their right how each protocol is set up."""
     y = sheet.y
     if title:
-        sheet.write_paragraph(title, 44, size="x-large", weight="bold")
+        sheet.write_paragraph(title, 44, size="x-large", weight="bold", gid="title")
         sheet.y += 0.5
     protocols = tabulate_protocols(cases)
     system = "" if protocols else describe_only_protocol(cases)

@@ -145,6 +145,7 @@ def _add_words(figure: Figure, line_labels: Sequence[str], title: str, caption: 
         alignment="left", handlelength=2.6, columnspacing=1.4, borderpad=0, labelspacing=0.7,
     )  # fmt: skip
     legend.set_title(literal(title), FontProperties(weight="bold", size="large"))
+    legend.get_title().set_gid("title")
     note = figure.supxlabel(literal(caption), x=0.008, ha="left", size="small", color=grey(SOFT))
     note.set_in_layout(bool(caption))
     for text in (legend.get_title(), *legend.get_texts(), note):

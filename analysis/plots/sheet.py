@@ -26,6 +26,7 @@ class Sheet:
 
     def __init__(self) -> None:
         self.figure = new_figure(1, 1)
+        self.figure.set_layout_engine(None)  # "none" alone leaves a placeholder, so saving would draw twice
         self.figure.set_layout_engine("none")
         self.x = MARGIN
         self.y = MARGIN

@@ -96,9 +96,14 @@ def write_document(
 def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
     """Write the plot that has this name in `analysis.plots.KINDS`."""
     import_matplotlib()
-    from analysis.plots import draw, render
+    from analysis.plots import draw, render, render_comparison
+    from analysis.sweep import Sweep
 
-    picture = render(partial(draw, kind, source, **options), out.suffix.lower()[1:])
+    suffix = out.suffix.lower()[1:]
+    if (kind, suffix) == ("comparison", "svg") and isinstance(source, Sweep) and not any(options.values()):
+        picture = render_comparison(source)
+    else:
+        picture = render(partial(draw, kind, source, **options), suffix)
     write_atomically(out, lambda file: file.write(picture))
 
 

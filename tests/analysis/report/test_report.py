@@ -2,6 +2,7 @@
 
 import json
 import re
+from base64 import b64decode
 from dataclasses import replace
 from html import unescape
 from pathlib import Path
@@ -15,9 +16,11 @@ from analysis.render.lanes import close_up
 from analysis.render.lanes.element import element
 from analysis.report.page import report
 from analysis.result import Result
-from leadersim import read, run
+from leadersim import read, run, sweep
 from leadersim._cli import status
+from leadersim._cli.output.documents import write_plot
 from protocols.api import MS, SECOND
+from sim.cluster.cluster import Cluster
 from sim.kernel.recorder import Level
 from sim.trace.records import Message, Violated, get_start
 from tests.support.screens import viewer_data
@@ -292,3 +295,28 @@ def test_command_writes_a_report_of_files_and_sweeps(result: Result, tmp_path: P
     assert all("election" in {message[8] for message in messages} for _, messages in data["messages"])
     assert "The leader is killed" in page
     assert status(["report", str(tmp_path / "nothing"), "-o", str(out)]) == 2
+
+
+@pytest.mark.parametrize(("limit", "simulations"), [(10_000, 1), (10, 2)])
+def test_a_page_simulates_a_small_run_only_once(monkeypatch, limit, simulations):
+    runs = sweep(crashing_leaders("4s", "1s"), seeds=2, jobs=1)
+    clusters = []
+    begin = Cluster.begin
+    monkeypatch.setattr(Cluster, "begin", lambda cluster: clusters.append(cluster) or begin(cluster))
+    monkeypatch.setattr("analysis.report.page.TRACED_MESSAGES", limit)
+
+    (data,) = viewer_data(report(runs))
+
+    assert len(clusters) == simulations
+    assert [index for index, _ in data["messages"]] == [0, 1]
+
+
+def test_the_plot_and_the_page_share_one_drawing(monkeypatch, tmp_path):
+    runs = sweep(crashing_leaders("2s", "1s"), seeds=2, jobs=1)
+    write_plot(tmp_path / "plot.svg", "comparison", runs)
+    monkeypatch.delattr("analysis.plots.comparisons.draw_comparison")
+
+    shown = b64decode(re.search(r"base64,([^\"]+)", report(runs).partition("<figure>")[2])[1])
+
+    assert b'<g id="title">' in shown
+    assert shown.replace(b" [id=title] {display: none}", b"") == (tmp_path / "plot.svg").read_bytes() != shown
