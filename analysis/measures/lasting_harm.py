@@ -119,6 +119,8 @@ def _find_gap(facts: Facts, spans: list[FaultSpan]) -> str:
         return f"may hit every seed at the same point between two renewals; try {advice}"
     if facts.may_miss_outages:
         return "needs a workload with enough requests to show its harm"
+    if hiding := [limitation.name for limitation in facts.end.deviations if limitation.hides]:
+        return f"meets a limitation of the model that can hide downtime ({hiding[0]}); see its warning"
     return ""
 
 

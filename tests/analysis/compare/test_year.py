@@ -126,6 +126,14 @@ def test_a_total_that_may_be_too_low_is_unknown(scenarios, gap):
     assert isnan(year.availability_low)
 
 
+@pytest.mark.parametrize(("accept", "is_known"), [([], False), (["packet-loss"], True)])
+def test_a_limitation_that_can_hide_outages_leaves_the_year_unknown_until_it_is_accepted(accept, is_known):
+    loss = {"at": "2s..5s", "loss": "10%", "for": "12s"}
+    year = measure(incident(loss, workload=WRITES, accept=accept)).year.iloc[0]
+
+    assert (year.gaps == "", "packet-loss" in year.gaps) == (is_known, not is_known)
+
+
 def test_only_the_design_whose_timeout_hides_the_outage_is_unknown():
     sweep = measure(incident(), vary={"timeout": ["1s", "20s"]})
 
