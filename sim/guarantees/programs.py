@@ -30,6 +30,8 @@ if TYPE_CHECKING:
 
 OF_TERMS = ("election_safety", "monotone_term")
 """The properties that peers with terms guarantee under every fault."""
+OF_STATE = "state_machine_safety"
+"""The property that peers which call `applied` guarantee under every fault."""
 _OF_THE_LOCK = ("exclusive_leadership", "election_safety", "token_order", "fencing", *OF_OWN_WRITES)
 """The properties that depend on the lock, so that a fault which costs the lock can violate them."""
 _OF_LATENCY = {"latency", "extra_latency"}
@@ -77,7 +79,8 @@ class ProgramAssumptions:
         world = self._world
         if property == "progress" and _has_half_open_connection(world):
             return [BrokenAssumption("a connection is half-open, and TCP may take hours to notice that")]
-        if self.has_terms and property in (*OF_TERMS, "token_order", "fencing"):
+        is_of_state = property == OF_STATE and world.protocol.peers is not None
+        if is_of_state or (self.has_terms and property in (*OF_TERMS, "token_order", "fencing")):
             if loss := _find_lost_state(world):
                 return [BrokenAssumption(loss, "lost_state")]
             if property in OF_TERMS or (property == "token_order" and self.allows_overlap):

@@ -81,6 +81,7 @@ class Addresses:
     """Name resolution. Each node has the address 10.0.0.N, and servers also have their host names."""
 
     def __init__(self, nodes: tuple[NodeId, ...], servers: dict[str, tuple[NodeId, ...]]) -> None:
+        self.has_servers = bool(servers)
         self.address = {node: f"10.0.0.{number}" for number, node in enumerate(nodes, 1)}
         self._nodes: dict[str, tuple[NodeId, ...]] = {
             address: (node,) for node, address in self.address.items()
