@@ -12,6 +12,14 @@ The rule for all of them is to behave as CPython on Linux does, or to refuse the
 programs that run both as a real process and hosted.
 """
 
-from leadersim._addons.hosted.api import applied, leading, node, proposals, report_exception, service, synchronous
+from leadersim._addons.hosted.api import (
+    applied,
+    leading,
+    node,
+    proposals,
+    report_exception,
+    service,
+    synchronous,
+)
 
 __all__ = ["applied", "leading", "node", "proposals", "report_exception", "service", "synchronous"]
