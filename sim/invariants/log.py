@@ -161,7 +161,8 @@ class StateMachineSafety(LogInvariant):
     """No two nodes apply different entries at the same index, and each applies them in order (Raft §5.4.3).
 
     Each incarnation must apply its log without gaps, from index 1 or from the snapshot that it restored. The
-    first entry applied at each index is retained until the slowest server has passed it.
+    first entry applied at each index is retained until the slowest server has passed it. What hosted peers
+    apply has no term, and is retained for good: no other invariant would see them lose a long log.
     """
 
     name = "state_machine_safety"
@@ -183,7 +184,7 @@ class StateMachineSafety(LogInvariant):
         for entry in entries:
             known = self.window.items.get(index)
             if known is None:
-                if self.window.put(index, (entry, node)):
+                if self.window.put(index, (entry, node)) and entry.term:
                     self.window.prune(min(map(self._get_progress, self.view.servers)))
             elif known[0] is not entry and not is_same_entry(known[0], entry):
                 evidence = f"index {index}: {known[1]} applied {show(known[0])}, {node} applied {show(entry)}"

@@ -1,15 +1,13 @@
-"""The writes that leading peers propose, and the form in which the log invariant gets what they apply."""
+"""The writes of a peer: those that it proposes while it leads, and those that it reports as applied."""
 
 from __future__ import annotations
 
 from collections.abc import Iterator
 from itertools import count
-from typing import TYPE_CHECKING
 
+from leadersim._addons.hosted.scheduler import Program, Waiter
+from leadersim._addons.hosted.stdlib import patches
 from protocols.api import Entry
-
-if TYPE_CHECKING:
-    from leadersim._addons.hosted.process import HostedProcess
 
 FIRST_GAP_S = 0.1
 """The longest wait for a leader's first burst. It doubles with each, so that a long run stays cheap."""
@@ -24,23 +22,61 @@ class AppliedValue(Entry):
 
     def __repr__(self) -> str:
         value = self.command
-        return repr(value.rstrip(PADDING) if isinstance(value, str) else value)
+        if isinstance(value, str) and value.endswith(4 * PADDING):
+            value = value.rstrip(PADDING) + 3 * PADDING
+        return repr(value)
 
 
-def generate_proposals(process: HostedProcess, padding: int) -> Iterator[str]:
-    """Yield bursts of unique values while the process leads, and block otherwise."""
-    program = process.program
-    rng = program.rng
-    names = (f"write {number} of {program.id} (pid {program.pid})" for number in count(1))
-    while True:
-        term = process.term
-        gap_s = FIRST_GAP_S
-        if term is None:
-            process.wait_for_new_term(None)
-        while term is not None and process.term == term:
-            process.wait_for_new_term(rng.uniform(gap_s / 2, gap_s))
-            gap_s *= 2
-            length = rng.choice((*SMALL_BURSTS, LARGE_BURST))
-            for _ in range(length):
-                if process.term == term:
-                    yield next(names) + PADDING * (padding if length == LARGE_BURST else 0)
+class Replica:
+    """Implements `applied` and `proposals` for one process."""
+
+    def __init__(self, program: Program, has_servers: bool) -> None:
+        self._program = program
+        self._has_servers = has_servers
+        self._term: int | None = None
+        self._waiters: list[Waiter] = []
+        self._numbers = count(1)
+        self._next_index = 1
+
+    def report_applied(self, index: int, value: str | bytes | int) -> None:
+        """Pass a write to the invariant. Misuse ends the run, since libraries catch what a command raises."""
+        if self._has_servers:  # etcd and ZooKeeper report their own logs to the same invariant
+            patches.abort("`applied` is for peers that replicate a log, but this service has `servers`")
+        if type(index) is not int or index < 1:
+            patches.abort(f"`applied`: the index is {index!r}; count the applied writes from 1")
+        if type(value) not in (str, bytes, int):  # each copy has its own classes, whose objects all differ
+            patches.abort(f"`applied`: the value has the type {type(value).__name__}; pass a str, bytes or int")
+        host = self._program.host
+        if index != self._next_index:  # a snapshot, a replay, or an acknowledgement
+            host.note("restored", index - 1, 0)
+        self._next_index = index + 1
+        host.note("applied", index, (AppliedValue(0, value),))
+
+    def set_term(self, term: int | None) -> None:
+        """Note the term that the process now leads, or None, and wake those who wait for proposals."""
+        self._term = term
+        while self._waiters:
+            self._waiters.pop().wake()
+            self._program.resume()
+
+    def propose(self, padding: int) -> Iterator[str]:
+        """Yield bursts of unique values while the process leads, and block otherwise."""
+        program = self._program
+        while True:
+            term = self._term
+            gap_s = FIRST_GAP_S
+            if term is None:
+                self._wait_for_new_term(None)
+            while term is not None and self._term == term:
+                self._wait_for_new_term(program.rng.uniform(gap_s / 2, gap_s))
+                gap_s *= 2
+                length = program.rng.choice((*SMALL_BURSTS, LARGE_BURST))
+                filler = PADDING * padding if length == LARGE_BURST else ""
+                for _ in range(length):
+                    if self._term == term:
+                        yield f"write {next(self._numbers)} of {program.id} (pid {program.pid}){filler}"
+
+    def _wait_for_new_term(self, seconds: float | None) -> None:
+        waiter = self._program.waiter()
+        self._waiters.append(waiter)
+        self._program.park(waiter, seconds)
