@@ -23,6 +23,7 @@ class Outcome(Enum):
     """A failure that happens at no line of a library. Its value lists the properties that report it."""
 
     TWO_HOLDERS = ("exclusive_leadership",)
+    LOST_WRITE = ("state_machine_safety",)
     NO_LEADER = ("convergence", "progress")
 
 
