@@ -18,7 +18,7 @@ from leadersim._addons.hosted.scheduler import Program
 from leadersim._addons.hosted.stdlib import patches
 from leadersim._addons.hosted.write_checker import Origin, WriteChecker
 from protocols.api import MS, SECOND, Handler, NodeId, message
-from protocols.common.tcp import SEND_BUFFER, Connection, Connections, Timeouts
+from protocols.common.tcp import PACKET_BYTES, SEND_BUFFER, Connection, Connections, Timeouts
 from sim.faults.triggers import REQUEST_SENT
 
 if TYPE_CHECKING:
@@ -26,6 +26,8 @@ if TYPE_CHECKING:
 
 FIRST_FD = 512
 """The lowest descriptor of a socket or pipe. Those of files are real, and lower."""
+HEADER_BYTES = 52
+"""Those of IPv4 and of TCP with timestamps, which each packet has. UDP's are slightly shorter."""
 LOOPBACK = "127.0.0.1"
 ANY_ADDRESS = "0.0.0.0"
 _IN_CLUSTER = re.compile(r"(?P<name>[^.]+)(\.default|\..*\bsvc\b.*)")
@@ -62,6 +64,11 @@ class Data:
         """The request or the reply in the language of the program, for traces."""
         return self.text or describe(self.data)
 
+    @property
+    def size_bytes(self) -> int:
+        """Its size on the link."""
+        return _add_headers(self.data)
+
 
 @message
 class Datagram:
@@ -75,6 +82,15 @@ class Datagram:
     def label(self) -> str:
         """The content, for traces."""
         return describe(self.data) if self.data else "0 bytes"
+
+    @property
+    def size_bytes(self) -> int:
+        """Its size on the link."""
+        return _add_headers(self.data)
+
+
+def _add_headers(data: bytes) -> int:
+    return len(data) + HEADER_BYTES * (1 + len(data) // (PACKET_BYTES - HEADER_BYTES))
 
 
 class Addresses:
