@@ -242,7 +242,7 @@ def _format(year: Year) -> list[str]:
         more + format_value(year.downtime, "seconds"),
         _format_share(row["availability"]),
         _format_share(row["availability_low"]),
-        Alarming(more + split) if year.split_brain_time else more + split,
+        Alarming(more + split) if year.split_brain_time else "unknown" if year.gaps else split,
         row["largest_cause"],
     ]
 

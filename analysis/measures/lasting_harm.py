@@ -22,7 +22,6 @@ _COLUMNS = (
     "yearly_downtime", "yearly_split_brain", "yearly_exposure", "year_gap",
     "quiet_time", "quiet_downtime", "quiet_split_brain", "watch_length", "may_fail_by_chance",
 )  # fmt: skip
-_USE_LASTS = "end its faults within the run, with `for`, and state their real length in `lasts`"
 
 
 def measure_for_year(facts: Facts) -> Row:
@@ -107,14 +106,18 @@ def _find_gap(facts: Facts, spans: list[FaultSpan]) -> str:
     start = facts.start
     from_ns, to_ns = _find_time_in_effect(facts, spans)
     needed_ns = min(2 * start.settling_ns, start.lasts_ns)
+    remedy = "end its faults within the run, with `for`"
+    if not start.lasts_ns:
+        remedy += ", and state their real length in `lasts`"
     if to_ns - from_ns < needed_ns:
-        return f"needs all its faults in effect for {ceil(needed_ns / SECOND)}s, to show their lasting harm"
+        gap = f"needs all its faults in effect for {ceil(needed_ns / SECOND)}s, to show their lasting harm"
+        return gap + ("; give faults of other lengths or times a scenario each" if len(spans) > 1 else "")
     if facts.was_stopped or (spans and facts.duration_ns < facts.timeline.faults_changed_ns + start.watch_ns):
         return "is stopped before its faults have shown all their harm"
     if facts.ends_in_outage or facts.ends_in_split_brain or _has_late_harm(facts, spans):
-        return "still does harm when a run ends" + (f"; {_USE_LASTS}" if spans else "")
+        return "still does harm when a run ends" + (f"; {remedy}" if spans else "")
     if _misses_repair(facts, spans):
-        return f"does not show what the end of its faults costs; {_USE_LASTS}"
+        return f"does not show what the end of its faults costs; {remedy}"
     if advice := _advise_on_phase(facts, spans):
         return f"may hit every seed at the same point between two renewals; try {advice}"
     if facts.may_miss_outages:

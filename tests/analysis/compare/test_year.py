@@ -101,6 +101,7 @@ BRIEF_PAUSE = {"at": "5s", "pause": "leader", "for": "1500ms"}
         ([incident(protocol={"name": "lease", "timeout": "60s"})], "in effect for 240s"),
         ([incident(SLOW_FLAP)], "in effect for 600s"),
         ([incident(*RESTARTED_EARLY)], "in effect for 8s"),
+        ([incident(OFF, BRIEF_PAUSE)], "a scenario each"),
         ([incident(OFF | {"for": "1h"}, lasts=None)], "still does harm"),
         ([incident({"at": "2s", "loss": "30%"}, lasts=None, workload=WRITES)], "still does harm"),
         ([incident(ISOLATION, lasts=None, stop_after_faults="500ms")], "is stopped"),
@@ -139,6 +140,7 @@ def test_only_the_design_whose_timeout_hides_the_outage_is_unknown():
 
     assert sweep.year.availability.isna().tolist() == [False, True]
     assert "Unknown for timeout=20s" in str(sweep)
+    assert "> 0s" not in str(sweep), "no run had split brain"
 
 
 def test_the_screen_lists_the_lengths_that_it_used():
