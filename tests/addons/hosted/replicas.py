@@ -10,7 +10,7 @@ from leadersim import applied, leading, node, proposals, servers, service
 
 def main(script: str = "agree") -> None:
     leading(lambda: node() == "n1", token=lambda: os.getpid())
-    if script == "propose":
+    if script == "propose":  # a follower's values would differ from those of n1
         for index, value in enumerate(proposals(), 1):
             applied(index, value)
     is_restarted = os.getpid() > 2000
@@ -19,6 +19,8 @@ def main(script: str = "agree") -> None:
         "snapshots": [(3, "c"), (1, "a"), (7, "g"), (7, "g")],
         "differ": [(1, "a"), (2, node())],
         "forget": [(1, "new" if is_restarted else "old")],
+        "long": [(1, "new")] if is_restarted else [(index, "old") for index in range(1, 2500)],
+        "silent": [],
         "object": [(1, object())],
         "zero": [(0, "a")],
     }
@@ -27,6 +29,15 @@ def main(script: str = "agree") -> None:
     time.sleep(100)
 
 
+def print_proposals(padding: int = 10_000) -> None:
+    """Lead for the first 10 s, and print each value that n1 is given."""
+    started = time.monotonic()
+    leading(lambda: node() == "n1" and time.monotonic() - started < 10, token=lambda: os.getpid())
+    for value in proposals(padding):
+        print(round(time.monotonic() - started, 3), len(value) - len(value.rstrip(".")), value.rstrip("."))
+
+
+PRINTS = service(print_proposals)
 SPEC = service(main)
 IN_MEMORY = service(main, storage="none")
 WITH_SERVER = service(main, {"etcd": servers.etcd})

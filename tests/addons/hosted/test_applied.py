@@ -2,16 +2,22 @@
 
 from __future__ import annotations
 
+from collections import Counter
+from dataclasses import replace
 from typing import Any
 
 import pytest
 
 import leadersim
+from leadersim._addons.hosted.fuzz.cases import ServiceCases
 from leadersim._fuzz.fuzzer import fuzz_target
 from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.search import FuzzStats
 from leadersim._fuzz.service_results import Coverage
 from leadersim.errors import UserError
+from protocols.api import SECOND
+from sim.run import simulate
+from sim.trace.records import Printed
 from tests.addons.hosted import replicas
 from tests.support.runs import run_without_warm_up
 from tests.support.verdicts import list_failed_properties
@@ -42,6 +48,57 @@ def test_a_write_must_survive_a_restart_unless_the_peers_keep_no_state(name: str
 
     assert [each.property for each in verdict.violations] == ["state_machine_safety"]
     assert bool(list_failed_properties(verdict)) == fails
+
+
+@pytest.mark.slow
+def test_the_loss_of_a_long_log_is_noticed_at_its_first_index() -> None:
+    assert list_failed_properties(run_replicas("long", RESTART).verdict) == ("state_machine_safety",)
+
+
+@pytest.mark.parametrize(
+    ("name", "script", "notes"),
+    [
+        ("SPEC", "agree", {"writes-checked": {"exception": ""}}),
+        ("SPEC", "silent", {"writes-not-checked": {}}),
+        ("SPEC", "differ", {}),
+        ("WITH_SERVER", "silent", {}),
+    ],
+)
+def test_a_passing_run_of_peers_says_whether_writes_were_checked(name, script, notes) -> None:
+    findings = run_replicas(script, name=name).verdict.findings
+
+    assert {each.code: each.fields for each in findings if each.code.startswith("writes-")} == notes
+
+
+def test_a_run_with_an_excused_loss_does_not_claim_that_nothing_was_replaced() -> None:
+    findings = run_replicas("forget", RESTART, name="IN_MEMORY").verdict.findings
+
+    assert [bool(each.fields["exception"]) for each in findings if each.code == "writes-checked"] == [True]
+
+
+def test_proposals_are_unique_and_come_in_bursts_while_the_copy_leads() -> None:
+    restart = {"at": "20s", "crash": "n1", "for": "1s"}
+    scenario = {"protocol": f"{replicas.__name__}:PRINTS", "warm_up": "0s", "duration": "60s", "faults": [restart]}
+    run = simulate(leadersim.from_dict(scenario), 0, trace="full", echo=True)
+    printed = [each for each in run.details if type(each) is Printed]
+    lines = [each.text.split(maxsplit=2) for each in printed]
+    bursts = Counter((each.at_ns, int(line[1])) for each, line in zip(printed, lines, strict=True))
+
+    assert len({value for _, _, value in lines}) == len(lines)
+    assert max(float(age) for age, _, _ in lines) < 10
+    assert {(length, padding) for (_, padding), length in bursts.items()} == {(1, 0), (5, 0), (30, 10_000)}
+    # With gaps that double from 0.05 s to 0.1 s, six or seven bursts fit into each of the two leaderships.
+    assert 12 <= len(bursts) <= 14
+
+
+def test_a_quarter_of_the_cases_strike_after_a_commit_but_only_if_there_are_writes() -> None:
+    cases = ServiceCases(fuzz_target(f"{replicas.__name__}:SPEC", (), ()), 0, SECOND)
+
+    def count_at_commits(cases: ServiceCases) -> int:
+        return sum("'applied'" in str(cases.random(number, [])["faults"]) for number in range(400))
+
+    assert count_at_commits(cases) == 0
+    assert 74 <= count_at_commits(replace(cases, has_writes=True)) <= 126  # three standard deviations
 
 
 @pytest.mark.parametrize(
