@@ -81,7 +81,7 @@ def test_proposals_are_unique_and_come_in_bursts_while_the_copy_leads() -> None:
     scenario = {"protocol": f"{replicas.__name__}:PRINTS", "warm_up": "0s", "duration": "60s", "faults": [restart]}
     run = simulate(leadersim.from_dict(scenario), 0, trace="full", echo=True)
     printed = [each for each in run.details if type(each) is Printed]
-    lines = [each.text.split(maxsplit=2) for each in printed]
+    lines = [each.line.split(maxsplit=2) for each in printed]
     bursts = Counter((each.at_ns, int(line[1])) for each, line in zip(printed, lines, strict=True))
 
     assert len({value for _, _, value in lines}) == len(lines)

@@ -1,4 +1,4 @@
-"""The bugs that `leadersim fuzz` found in Python libraries.
+"""The bugs that `leadersim fuzz` finds in Python libraries.
 
 To add one:
 
@@ -41,6 +41,7 @@ class Find:
         ends_at: The line at which its scenario waits or raises, which tells it from other failures. If
             the library has no such line, it is the outcome.
         cases: The number of test cases within which `fuzz` finds it, with a margin for changes to the search.
+            It is 0 if another bug of the release hides it from a search.
         description: What goes wrong, in Markdown like the following texts.
         fix: A change that was seen to cure it.
         confirmation: What the script does to the real server or processes, and what happens then.
@@ -91,6 +92,64 @@ HUEY_TRACKER = (
 
 FINDS = (
     Find(
+        name="pysyncobj-repeated-batch",
+        title="A follower discards entries that it has acknowledged",
+        requirements=("pysyncobj==0.3.17",),
+        server=None,
+        faulty_line="pysyncobj/syncobj.py:1004 in __onMessageReceived",
+        ends_at=Outcome.LOST_WRITE,
+        cases=200,
+        description="A follower cuts its log before it appends a batch, even if the batch repeats what it "
+        "has and nothing conflicts. The leader has already counted the entries behind that batch. If the "
+        "leader fails before it has sent them again, the next leader lacks acknowledged writes. We found "
+        "this bug by reading the source, and then tuned the bursts of `proposals` and the faults after a "
+        "commit until `fuzz` found it too.",
+        fix="Skip the entries that the log already has, and cut it only at a conflict. Advance the commit "
+        "index no further than the end of the batch.",
+        confirmation="Three processes have links of 10 Mbit/s. Their leader acknowledges 100 writes of "
+        "10 kB, and is killed. In 7 of 10 runs, the next leader lacked between 2 and 79 of them. With faster "
+        "links, none was lost.",
+        tracker="We found no report. The library logs a critical message if the entries that it cuts have "
+        "already been applied.",
+    ),
+    Find(
+        name="pysyncobj-snapshot",
+        title="A deposed leader acknowledges writes that were never committed",
+        requirements=("pysyncobj==0.3.17",),
+        server=None,
+        faulty_line="pysyncobj/syncobj.py:1033 in __onMessageReceived",
+        ends_at=Outcome.LOST_WRITE,
+        cases=40,
+        description="A node adopts the leader's commit index from each part of a snapshot, although nothing "
+        "has shown that its own log matches the leader's. A deposed leader thus applies its uncommitted "
+        "writes, and reports their success. The snapshot then replaces them. The search that we had tuned "
+        "for the previous bug found this one, once the service compacted its log after 20 entries.",
+        fix="Leave the commit index alone until the snapshot is installed.",
+        confirmation="Three nodes talk over loopback, with the default threshold of 5,000 entries. The old "
+        "leader reports success for ten writes, of which the new leader has none.",
+        tracker="We found no report.",
+    ),
+    Find(
+        name="pysyncobj-restart",
+        title="A restart just after a snapshot discards the rest of the journal",
+        requirements=("pysyncobj==0.3.17",),
+        server=None,
+        faulty_line="pysyncobj/syncobj.py:1493 in __loadDumpFile",
+        ends_at=Outcome.LOST_WRITE,
+        cases=0,
+        description="With `fullDumpFile`, a node writes a snapshot, and trims its journal in a later tick. "
+        "If it dies in between, the journal does not begin where the snapshot ends. At its next start, the "
+        "node then clears the whole journal, including the acknowledged entries behind the snapshot. `fuzz` "
+        "found this in a copy in which we had fixed the two previous bugs. In the release, it reports one "
+        "of those first.",
+        fix="If the journal contains the last entries of the snapshot, trim it up to them and keep the rest.",
+        confirmation="Three nodes talk over loopback, and one is down. The follower stores ten writes, "
+        "which the leader acknowledges. The script forces a compaction on the follower, and stops both nodes "
+        "one tick later. The follower and the third node then elect a leader that has none of the ten.",
+        tracker="We found no report. [#197](https://github.com/bakwc/PySyncObj/pull/197) is about a journal "
+        "that is too short after a power failure.",
+    ),
+    Find(
         name="etcd3gw-with",
         title="The context manager enters without the lock",
         requirements=("etcd3gw==2.8.0",),
@@ -126,6 +185,41 @@ FINDS = (
         tracker="We found no report. client-go had the same bug until "
         "[kubernetes #65094](https://github.com/kubernetes/kubernetes/pull/65094). We knew of it from "
         "[the gallery](gallery.md#a-bug-in-the-kubernetes-clients) before this search.",
+    ),
+    Find(
+        name="dramatiq-double-release",
+        title="A lost reply releases a slot twice",
+        requirements=("dramatiq==2.2.1", "redis==8.2.1"),
+        server="redis",
+        faulty_line="dramatiq/rate_limits/backends/redis.py:80 in decr",
+        ends_at=Outcome.TWO_HOLDERS,
+        cases=80,
+        description="`ConcurrentRateLimiter` releases a slot by lowering a counter in a transaction, which "
+        "it repeats after a `WatchError`. redis-py also raises that error if the connection is lost, even "
+        "though the server has executed the transaction. The repetition then frees the slot of another "
+        "holder. `fuzz` found this bug.",
+        fix="Do not repeat the release after a lost connection. At worst, the slot then stays taken until the "
+        "counter expires.",
+        confirmation="On a real Redis, one reset at a release lets three clients hold a limiter with two "
+        "slots.",
+        tracker="We found no report.",
+    ),
+    Find(
+        name="cashews-ping",
+        title="A waiter whose PING fails enters without the lock",
+        requirements=("cashews==7.6.0", "redis==8.2.1"),
+        server="redis",
+        faulty_line="cashews/backends/interface.py:165 in lock",
+        ends_at=Outcome.TWO_HOLDERS,
+        cases=40,
+        description="After a refused `SET`, the lock sends a `PING`, and runs the block without the lock if "
+        "that fails. According to a comment, this is meant for a Redis that is down while errors are "
+        "suppressed. But one lost reply is enough, although Redis has just said that the lock is taken, and "
+        "it happens with `suppress=False` too. `fuzz` found this bug.",
+        fix="Keep waiting if the `PING` fails.",
+        confirmation="On a real Redis, with `suppress=False`, a waiter enters beside the holder after one "
+        "reset.",
+        tracker="We found no report.",
     ),
     Find(
         name="huey-foreign-release",

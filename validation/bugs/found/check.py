@@ -31,10 +31,15 @@ def in_simulation(find: Find, seeds: int) -> bool:
         print(f"  the scenario does not fail {how}: {leadersim.run(find.path).verdict.status}")
         return False
     print(f"  the scenario fails {how}")
+    if not find.cases:
+        return True
+    # A request tells the bugs of a lock apart, but a write can be lost under faults at any request or none.
+    is_any_request = find.ends_at is Outcome.LOST_WRITE
     found = 0
     for seed in range(seeds):
         causes = [each.cause for each in leadersim.fuzz(find.protocol, cases=find.cases, seed=seed).failures]
-        found += any(ends_like(cause, find) and cause.command == expected[0].command for cause in causes)
+        commands = {cause.command for cause in causes if ends_like(cause, find)}
+        found += bool(commands) if is_any_request else expected[0].command in commands
     print(f"  {found} of {seeds} searches find it within {find.cases} test cases")
     return found == seeds
 
