@@ -45,7 +45,9 @@ class Replica:
         if type(index) is not int or index < 1:
             patches.abort(f"`applied`: the index is {index!r}; count the applied writes from 1")
         if type(value) not in (str, bytes, int):  # each copy has its own classes, whose objects all differ
-            patches.abort(f"`applied`: the value has the type {type(value).__name__}; pass a str, bytes or int")
+            patches.abort(
+                f"`applied`: the value has the type {type(value).__name__}; pass a str, bytes or int"
+            )
         host = self._program.host
         if index != self._next_index:  # a snapshot, a replay, or an acknowledgement
             host.note("restored", index - 1, 0)

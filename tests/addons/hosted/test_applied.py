@@ -78,7 +78,12 @@ def test_a_run_with_an_excused_loss_does_not_claim_that_nothing_was_replaced() -
 
 def test_proposals_are_unique_and_come_in_bursts_while_the_copy_leads() -> None:
     restart = {"at": "20s", "crash": "n1", "for": "1s"}
-    scenario = {"protocol": f"{replicas.__name__}:PRINTS", "warm_up": "0s", "duration": "60s", "faults": [restart]}
+    scenario = {
+        "protocol": f"{replicas.__name__}:PRINTS",
+        "warm_up": "0s",
+        "duration": "60s",
+        "faults": [restart],
+    }
     run = simulate(leadersim.from_dict(scenario), 0, trace="full", echo=True)
     printed = [each for each in run.details if type(each) is Printed]
     lines = [each.line.split(maxsplit=2) for each in printed]

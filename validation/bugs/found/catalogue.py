@@ -103,9 +103,11 @@ FINDS = (
         "has and nothing conflicts. The leader has already counted the entries behind that batch. If the "
         "leader fails before it has sent them again, the next leader lacks acknowledged writes. We found "
         "this bug by reading the source, and then tuned the bursts of `proposals` and the faults after a "
-        "commit until `fuzz` found it too.",
+        "commit until `fuzz` found it too. A repeated snapshot also clears the entries behind it (line "
+        "1024). `fuzz` found that by itself, but we have seen it only in simulation.",
         fix="Skip the entries that the log already has, and cut it only at a conflict. Advance the commit "
-        "index no further than the end of the batch.",
+        "index no further than the end of the batch. Do not install a snapshot whose last entry the node "
+        "already has.",
         confirmation="Three processes have links of 10 Mbit/s. Their leader acknowledges 100 writes of "
         "10 kB, and is killed. In 7 of 10 runs, the next leader lacked between 2 and 79 of them. With faster "
         "links, none was lost.",
@@ -198,10 +200,9 @@ FINDS = (
         "it repeats after a `WatchError`. redis-py also raises that error if the connection is lost, even "
         "though the server has executed the transaction. The repetition then frees the slot of another "
         "holder. `fuzz` found this bug.",
-        fix="Do not repeat the release after a lost connection. At worst, the slot then stays taken until the "
-        "counter expires.",
-        confirmation="On a real Redis, one reset at a release lets three clients hold a limiter with two "
-        "slots.",
+        fix="Do not repeat the release after a lost connection. At worst, the slot then stays taken until "
+        "the counter expires.",
+        confirmation="On Redis 7.0, one reset at a release lets three clients hold a limiter with two slots.",
         tracker="We found no report.",
     ),
     Find(
@@ -217,7 +218,7 @@ FINDS = (
         "suppressed. But one lost reply is enough, although Redis has just said that the lock is taken, and "
         "it happens with `suppress=False` too. `fuzz` found this bug.",
         fix="Keep waiting if the `PING` fails.",
-        confirmation="On a real Redis, with `suppress=False`, a waiter enters beside the holder after one "
+        confirmation="On Redis 7.0, with `suppress=False`, a waiter enters beside the holder after one "
         "reset.",
         tracker="We found no report.",
     ),

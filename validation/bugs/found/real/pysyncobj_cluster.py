@@ -1,4 +1,4 @@
-"""Three PySyncObj nodes on loopback sockets, which a script ticks by hand, so that it can stall any of them."""
+"""Three PySyncObj nodes on loopback, which a script ticks by hand, so that it can stall any of them."""
 
 import time
 from collections.abc import Callable, Sequence

@@ -1,7 +1,7 @@
 """A leader is killed as soon as it has acknowledged a burst of writes. The next leader counts them.
 
-Three processes run with the default settings and a journal. A relay limits the speed of each link, and neither
-drops nor reorders anything. The loss depends on timing, so the script tries several times.
+Three processes run with the default settings and a journal. A relay limits the speed of each link, and
+neither drops nor reorders anything. The loss depends on timing, so the script tries several times.
 """
 
 import os

@@ -25,7 +25,9 @@ def shows_bug() -> bool:
         cluster.run([follower], 0.1)  # it stores the writes, but does not learn that they are committed
         cluster.run([leader], 0.3)
         cluster.nodes[follower].forceLogCompaction()
-        cluster.nodes[follower].doTick()  # forks a child for the snapshot; a later tick would trim the journal
+        cluster.nodes[
+            follower
+        ].doTick()  # forks a child for the snapshot; a later tick would trim the journal
         cluster.stop([leader, follower])
         time.sleep(1)
         cluster.start([follower, absent])

@@ -1,22 +1,13 @@
+# Written by hand, so that the library's other bugs play no part. n2 dies in the tick that writes its snapshot.
 schema: 3
 name: pysyncobj-restart
-seed: 4
+seed: 1
 warm_up: 0s
-duration: 10870ms
+duration: 8s
 protocol: {name: 'validation.bugs.found.services.pysyncobj_store:SPEC', nodes: 3}
-network: {latency: 2ms}
+network: {latency: {uniform: [20ms, 100ms]}}
 faults:
-- at: 0s
-  degrade:
-    latency:
-      uniform: [1ms, 300ms]
-  for: 10s
-- when: {event: applied, node: leader, nth: 25}
-  times: 5
-  reset_connections: contenders
-  to: that node
-- when: {event: applied, node: leader, nth: 25}
-  times: 5
-  crash: that node
-  for: 1561ms
+- {at: 0s, crash: n3, for: 4s}
+- {when: {event: applied, node: n2, nth: 20}, crash: n2, for: 1s}
+- {when: {event: applied, node: n2, nth: 20}, delay: 300ms, crash: n1}
 expect: safety

@@ -25,7 +25,10 @@ def run(nodes: int, settings: SyncObjConf) -> None:
 
 
 def main(nodes: int = 3) -> None:
-    run(nodes, SyncObjConf(journalFile="journal", fullDumpFile="dump", useFork=False, logCompactionMinEntries=20))
+    run(
+        nodes,
+        SyncObjConf(journalFile="journal", fullDumpFile="dump", useFork=False, logCompactionMinEntries=20),
+    )
 
 
 def without_snapshots(nodes: int = 3) -> None:
