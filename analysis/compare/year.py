@@ -236,15 +236,21 @@ def _describe(name: str, values: Mapping[str, Any]) -> str:
 
 def _format(year: Year) -> list[str]:
     row = year.as_row()
-    more = "> " if year.gaps else ""
-    split = "<1ms" if 0 < year.split_brain_time < 0.001 else format_value(year.split_brain_time, "seconds")
+    split = _format_total(year.split_brain_time, year)
     return [
-        more + format_value(year.downtime, "seconds"),
+        _format_total(year.downtime, year),
         _format_share(row["availability"]),
         _format_share(row["availability_low"]),
-        Alarming(more + split) if year.split_brain_time else "unknown" if year.gaps else split,
+        Alarming(split) if year.split_brain_time else split,
         row["largest_cause"],
     ]
+
+
+def _format_total(total_s: float, year: Year) -> str:
+    text = "<1ms" if 0 < total_s < 0.001 else format_value(total_s, "seconds")
+    if not year.gaps:
+        return text
+    return f"> {text}" if total_s >= 0.001 else "unknown"
 
 
 def _format_share(share: float | None) -> str:
