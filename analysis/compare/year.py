@@ -172,6 +172,8 @@ def _find_gap_of_scenario(summary: Summary, values: Mapping[str, object]) -> str
         return "has runs that raised an exception"
     if gaps := summary.above_zero("year_gap"):
         return str(gaps[min(gaps)])
+    if 0 < len(summary.above_zero("misses_leader")) == summary.runs:
+        return "names a node that led in no seed; run more seeds, or select `random` or `a follower`"
     # A failure hides from the verdict that other checks are unknown.
     is_unknown = any(check.outcome == "unknown" and check.kind != "expect" for check in summary.checks)
     if is_unknown or summary.status == "inconclusive":

@@ -13,7 +13,7 @@
 
 from sim.faults.active import ActiveFault
 from sim.faults.base import NETWORK, Fault
-from sim.syntax.selectors import ROLES
+from sim.syntax.selectors import REGION, ROLES, WORDS
 
 _LEADER_WORDS = {"leader", "service leader", "majority with the leader", "minority with the leader"}
 _WHOLE_ROLES = {"all", "others", *ROLES}
@@ -22,6 +22,11 @@ _WHOLE_ROLES = {"all", "others", *ROLES}
 def names_contender(fault: Fault, on: ActiveFault) -> bool:
     """Return whether a fault picks contenders by name or by chance, so that it may miss the leader."""
     return not _is_aimed_at_leader(fault) and not _find_exposed(on).isdisjoint(on.world.contenders)
+
+
+def names_node(fault: Fault) -> bool:
+    """Return whether a fault selects a node by its name, and not by its role, its region or by chance."""
+    return any(not word.startswith(REGION) for word in _list_words(fault).difference(WORDS, ROLES))
 
 
 def spares_leader(fault: Fault, on: ActiveFault) -> bool:

@@ -135,6 +135,17 @@ def test_a_limitation_that_can_hide_outages_leaves_the_year_unknown_until_it_is_
     assert (year.gaps == "", "packet-loss" in year.gaps) == (is_known, not is_known)
 
 
+@pytest.mark.parametrize(
+    ("target", "is_known"), [("n2", False), ("n2..n3", False), ("n1", True), ("a follower", True)]
+)
+def test_a_named_node_that_never_leads_leaves_the_year_unknown(target, is_known):
+    """Over equal links, n1 takes the Lease in every seed."""
+    fault = {"at": "2s..5s", "power_off": target}
+    year = measure(incident(fault, protocol="kubernetes", duration="60s", lasts=None)).year.iloc[0]
+
+    assert (year.gaps == "", "led in no seed" in year.gaps) == (is_known, not is_known)
+
+
 def test_only_the_design_whose_timeout_hides_the_outage_is_unknown():
     sweep = measure(incident(), vary={"timeout": ["1s", "20s"]})
 

@@ -104,3 +104,10 @@ def test_a_store_in_no_region_leaves_a_partition_of_regions_undecided(place, fau
     scenario = build("lease", place, fault) | {"expect": {"longest_outage": "< 3s"}}
 
     assert leadersim.run(scenario).status == status
+
+
+@pytest.mark.parametrize("place", [{"n3": "eu"}, {"n2..n3": "eu"}, {"r1": "eu", "s1..s3": "west"}])
+def test_a_scenario_that_an_override_has_made_smaller_can_be_saved_and_read_again(place):
+    smaller = leadersim.load(build("lease", place), {"nodes": 2})
+
+    assert leadersim.run(smaller.as_dict()).digest == leadersim.run(smaller).digest
