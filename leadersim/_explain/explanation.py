@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+from collections.abc import Callable
 from dataclasses import dataclass, replace
 from functools import partial
 from pathlib import Path
@@ -15,10 +16,10 @@ from analysis.verdict import HasVerdict
 from leadersim._arguments.checks import Overrides, Source, checked
 from leadersim._cases.editing import Case
 from leadersim._explain import screen
-from leadersim._explain.ablation import diagnose
-from leadersim._explain.acceptance import tolerated_findings
-from leadersim._explain.blame import blame_for
-from leadersim._explain.cut import Cut, choose_cut
+from leadersim._explain.ablation import Diagnosis, diagnose
+from leadersim._explain.blame import Blame, blame_for
+from leadersim._explain.cures import Cures, Verdict, find_cures, tolerated_findings
+from leadersim._explain.cut import choose_cut
 from leadersim._explain.failure import (
     FailureSignature,
     finding_to_explain,
@@ -26,12 +27,14 @@ from leadersim._explain.failure import (
     signature_of,
     signature_of_exception,
 )
-from leadersim._explain.mitigations import likely_mitigations
+from leadersim._explain.mitigations import likely_mitigations, mitigations
+from leadersim._explain.progress import Report, ignore, show_in_notebook
 from leadersim._explain.screen import Explained
-from leadersim._explain.story import story_of
+from leadersim._explain.story import minimize, story_of
 from leadersim._run.loading import from_dict, load
+from leadersim._run.notebook_progress import progress
 from leadersim._run.replay_command import find_command
-from leadersim._run.single import rerun
+from leadersim._run.single import rerun, run_as_written
 from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
 from leadersim._sweep.pool_choice import pool_for
 from leadersim._sweep.user_code import UserCode
@@ -70,7 +73,7 @@ def explain(
     If nothing failed, the longest outage is explained. The sequence of steps comes from the run itself. To
     learn which faults matter and which settings help, leadersim reruns the scenario with several seeds,
     leaving out each fault and trying each candidate setting in turn. This takes about 20 s, and longer for
-    your own service.
+    your own service. A notebook shows the steps at once, and then what the search has found so far.
 
     Args:
         scenario: A `Scenario`, the path of a file, the name of a built-in scenario, or a mapping.
@@ -98,6 +101,12 @@ def explain(
         (None, 'pass')
     """
     loaded = load(scenario, overrides, protocol=protocol, trusted=trusted)
+    with show_in_notebook() as report:
+        return explain_loaded(loaded, seed, jobs, report)
+
+
+def explain_loaded(loaded: Scenario, seed: int | None, jobs: int | None, report: Report) -> Explanation:
+    """Do what `explain` does, and `report` the story before the reruns start, and then what they find."""
     case = {**loaded.as_dict(), "seed": loaded.seed if seed is None else seed}
     case.setdefault("warm_up", write_warm_up(loaded))
     origin = find_command(loaded)
@@ -106,13 +115,14 @@ def explain(
     if placement is Placement.CALLER:
         jobs = 1
     if placement is not Placement.WORKERS:
-        return _explain(loaded, case, origin, jobs)
-    return call_in_new_process(partial(_explain_saved_files, case, origin, jobs), code)
+        return _explain(loaded, case, origin, jobs, report)
+    with progress(f"explaining {loaded.name}", lambda: 0):
+        return call_in_new_process(partial(_explain_saved_files, case, origin, jobs), code)
 
 
 def _explain_saved_files(case: Case, origin: ReplayCommand, jobs: int | None) -> Explanation:
     """Explain a run in a new process. The scenario is loaded again, to get the defaults in the files."""
-    explanation = _explain(from_dict(case), case, origin, jobs)
+    explanation = _explain(from_dict(case), case, origin, jobs, ignore)
     incident = replace(
         explanation.incident,
         _command=origin,
@@ -123,36 +133,61 @@ def _explain_saved_files(case: Case, origin: ReplayCommand, jobs: int | None) ->
     return replace(explanation, incident=incident)
 
 
-def _explain(loaded: Scenario, case: Case, origin: ReplayCommand, jobs: int | None) -> Explanation:
-    replay = origin.format(case["seed"])
+def _explain(
+    loaded: Scenario, case: Case, origin: ReplayCommand, jobs: int | None, report: Report
+) -> Explanation:
     start_s = work_s()
-    incident, finding, signature = _incident(loaded, case)
+    incident, finding, signature = _incident(loaded, case, partial(rerun, trace="digest"))
     run_s = work_s() - start_s
-    cut = choose_cut(case, signature, incident) if signature else Cut()
-    _check_determinism(cut.apply(case), signature)
     if finding is None or signature is None:
+        _check_determinism(case, signature)
         return Explanation(incident, None)
-    tolerated = tolerated_findings(incident, finding.metric)
-    likely = list(likely_mitigations(incident, loaded))
+    story = story_of(case, signature)
+    report(partial(screen.opening, incident, finding, story), "rerunning without each fault")
+
+    cut = choose_cut(case, signature, incident)
+    _check_determinism(cut.apply(case), signature)
     with pool_for(None, jobs, TYPICAL_RUNS * run_s, uses=case) as pool:
-        diagnosis = diagnose(case, signature, pool=pool, tolerated=tolerated, likely=likely, cut=cut)
-    # A file that expects the harm would fail once it is gone.
-    changes = ["expect={}"] if incident.verdict.status == "unsafe_as_expected" else []
-    story = story_of(case, signature, diagnosis.irrelevant, diagnosis.causes)
-    blame = blame_for(case, signature, diagnosis)
-    is_excused = any(violation.broken_assumption for violation in incident.violations)
-    if is_excused and story.minimal is not case:
-        # An unnecessary fault may be all that broke the assumption, so judge the scenario without it.
-        _, _, remaining = _incident(from_dict(story.minimal), story.minimal)
-        blame = blame_for(story.minimal, remaining, diagnosis) if remaining else blame
-    explained = Explained(finding, story, diagnosis, blame, replay, origin, changes)
-    return Explanation(incident, explained)
+        diagnosis = diagnose(case, signature, pool=pool, cut=cut)
+        minimal = minimize(case, signature, diagnosis.irrelevant)
+        explained = Explained(
+            finding,
+            story,
+            story.retell(diagnosis.irrelevant, diagnosis.causes),
+            minimal,
+            diagnosis,
+            _find_blame(case, minimal, incident, diagnosis),
+            origin.format(case["seed"]),
+            origin,
+            # A file that expects the harm would fail once it is gone.
+            ["expect={}"] if incident.verdict.status == "unsafe_as_expected" else [],
+        )
+
+        def report_cures(cures: Cures) -> None:
+            report(partial(screen.unfinished, incident, replace(explained, cures=cures)), "trying settings")
+
+        report_cures(explained.cures)
+        candidates = mitigations(from_dict(case), diagnosis.needed, likely_mitigations(incident, loaded))
+        tolerated = tolerated_findings(incident, finding.metric)
+        cures = find_cures(case, diagnosis, candidates, tolerated, pool=pool, report=report_cures)
+    return Explanation(incident, replace(explained, cures=cures))
 
 
-def _incident(scenario: Scenario, case: Case) -> tuple[Result, Finding | None, FailureSignature | None]:
-    """Return the user's run and what is to be explained in it, even if an exception ends it."""
+def _find_blame(case: Case, minimal: Case, incident: Result, diagnosis: Diagnosis) -> Blame | None:
+    """Return what is responsible. An unnecessary fault may be all that broke an assumption of the protocol."""
+    if minimal is not case and any(violation.broken_assumption for violation in incident.violations):
+        _, _, remaining = _incident(from_dict(minimal), minimal, run_as_written)
+        if remaining is not None:
+            return blame_for(minimal, remaining, diagnosis)
+    return blame_for(case, diagnosis.signature, diagnosis)
+
+
+def _incident(
+    scenario: Scenario, case: Case, run: Callable[[Scenario, int], Result]
+) -> tuple[Result, Finding | None, FailureSignature | None]:
+    """Return a run and what is to be explained in it, even if an exception ends it."""
     try:
-        incident = rerun(scenario, case["seed"], "digest")  # `run` would turn the exception into a UserError
+        incident = run(scenario, case["seed"])
     except UserError:
         raise
     except Exception as error:
@@ -216,9 +251,11 @@ class Explanation(HasVerdict, Displayable):
 
         Settings that help only together are listed in one string, as in "a=1 and b=2". A setting is left out
         if it helps only because a timeout becomes longer than this scenario's faults. `as_dict` lists such
-        settings as `stopgaps`.
+        settings as `stopgaps`. Settings that shorten an outage, but not in every run, are its
+        `improvements`.
         """
-        return [*map(str, self._explained.diagnosis.mitigations)] if self._explained else []
+        cures = self._explained.cures.having(Verdict.CURE) if self._explained else []
+        return [str(cure.change) for cure in cures]
 
     @property
     def faults(self) -> pd.DataFrame:
@@ -236,12 +273,15 @@ class Explanation(HasVerdict, Displayable):
           disappeared or became very rare. For a group, at least one of its faults is needed. `irrelevant`
           means that removing them did not significantly reduce the failures, and that the failure still
           occurs if all irrelevant faults are removed together.
+        - `recurs` (boolean): the incident that is explained needs these faults, but the scenario has the same
+          problem without them too. They are then not `necessary`.
 
-        If the reruns ended early, the faults that came after the failure share the last row.
+        If the reruns covered only one incident, they are what `failures_without` counts. The faults before
+        that incident then share one row at the end, and so do those after it.
         """
         import pandas as pd
 
-        columns = ["faults", "names", "failures_without", "necessary", "irrelevant"]
+        columns = ["faults", "names", "failures_without", "necessary", "irrelevant", "recurs"]
         return pd.DataFrame(self.as_dict()["faults"], columns=columns)
 
     def as_dict(self) -> dict[str, Any]:
@@ -252,9 +292,11 @@ class Explanation(HasVerdict, Displayable):
             `mitigations`, and the printed output under `text`. If there is a finding, the dict has further
             keys. `chain` lists the events that led to the problem, and `blame` says what is at fault.
             `stopgaps` lists settings that help only because a timeout outlasts the faults, and `improvements`
-            lists settings that help only in some runs. `minimal` is the scenario without the faults that do
-            not matter. The dict also gives the numbers of runs behind these results. `cut_at` is the
-            `duration` of those runs in seconds, or None if they covered the whole scenario.
+            lists settings that help only in some runs or only a little, unless the problem is one of safety.
+            `settings` has every setting that was tried, with its `verdict`. `minimal` is the scenario
+            without the faults that do not matter. The dict also gives the numbers of runs behind these
+            results. `cut_at` is the `duration` of those runs in seconds, or None if they covered the whole
+            scenario. `recurs` is true if the problem was also seen outside the part that they covered.
         """
         values: dict[str, Any] = {"finding": None, "faults": [], "mitigations": []}
         if self._explained is not None:
@@ -277,7 +319,7 @@ class Explanation(HasVerdict, Displayable):
         if self._explained is None:
             raise UserError(f"{path.name} was not written: there is nothing to explain")
         if path.suffix in (".yaml", ".yml"):
-            write_text(path, to_yaml(self._explained.story.minimal))
+            write_text(path, to_yaml(self._explained.minimal))
             return
         from analysis.report.page import of_only_run  # imported late: it needs matplotlib
 

@@ -46,13 +46,14 @@ def list_ends_ns(facts: Facts, name: str) -> list[int]:
     if incidents is None:
         subject = subject_of(facts, name)
         incidents = [subject] if subject else []
-    ends_ns = []
-    for incident in incidents:
-        if isinstance(incident, Violated | WriteReachedStore | AnomalyDetected):
-            ends_ns.append(incident.at_ns)
-        else:
-            ends_ns.append(incident.to_ns)
-    return ends_ns
+    return [period_of(incident)[1] for incident in incidents]
+
+
+def period_of(subject: Subject) -> tuple[int, int]:
+    """Return when an incident began and ended."""
+    if isinstance(subject, Violated | WriteReachedStore | AnomalyDetected):
+        return subject.at_ns, subject.at_ns
+    return subject.from_ns, subject.to_ns
 
 
 def _find_outage_around(facts: Facts, from_ns: int, to_ns: int) -> Subject:
