@@ -45,6 +45,7 @@ CLEAN_RUNS_MIN = 12
 """How many runs it takes, at least, to advise a setting against a breach of safety."""
 STRETCHED_FAILURES = 4
 """Stretched faults are tried until the unchanged scenario would have failed this often."""
+UNCHANGED = Mitigation((), "")
 WEAK_SCENARIO = ("fault-without-effect", "first-leader-late", "ended-too-early", "nothing-written")
 """The findings that a scenario tests too little. A setting that brings one about may only evade the test."""
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
@@ -146,7 +147,7 @@ def find_cures(
     `report` gets what is known so far, whenever that has grown.
     """
     search = _Search(case, diagnosis, tolerated, budget_s, pool or Pool())
-    for present, *trials in search.fill_table([Mitigation((), ""), *candidates]):
+    for present, *trials in search.fill_table([UNCHANGED, *candidates]):
         trials = [search.sort_out(trial, present) for trial in sorted(trials, key=partial(_rank, present))]
         report(_collect(present, trials))
     for index, trial in enumerate(trials):
@@ -239,10 +240,9 @@ class _Search:
         goes_further = any({*each.change.paths} <= {*trial.change.paths} for each in found)
         has_enough = sum(each.verdict is not Verdict.STOPGAP for each in found) == 2
         factor = choose_stretch(trial.change, self._scenario, self._diagnosis.needed)
-        # The best candidate may exceed the budget. One that was refuted at once does not use up that right,
-        # and neither does a likely stopgap against a breach of safety, which would not be advised.
-        is_owed = sum(len(each.confirming) for each in better if not self._is_futile(each)) <= PAIRS_MIN
-        is_owed = is_owed and not self._is_futile(trial)
+        # Until one is confirmed, the candidates share a number of runs beyond the budget.
+        spent = sum(len(each.confirming) for each in better if not self._is_futile(each))
+        is_owed = spent + PAIRS_MIN < CLEAN_RUNS_MIN and not found and not self._is_futile(trial)
         if goes_further or has_enough or (work_s() > self._end_s and not is_owed):
             return trial
         trial = self._confirm(trial, present, is_owed)
@@ -255,7 +255,7 @@ class _Search:
         return trial
 
     def _is_futile(self, trial: Trial) -> bool:
-        """Return whether a trial would keep a run safe with a timeout that a longer fault can exceed."""
+        """Return whether a trial is not likely to be advised, since a longer fault would make it unsafe."""
         can_outlast = choose_stretch(trial.change, self._scenario, self._diagnosis.needed) > 1
         return self._signature.is_about_safety and trial.change.delays_failover and can_outlast
 
@@ -268,13 +268,27 @@ class _Search:
             tolerated = {*tolerated, _AT_RISK}
         return self._pool.map(partial(measure, self._signature, tolerated), cases)
 
+    def _run_unchanged(self, runs: int) -> list[Outcome]:
+        """Return the first outcomes of the whole, unchanged scenario, with other seeds than the user's."""
+        known = len(self._unchanged)
+        self._unchanged += islice(self._run_whole(UNCHANGED, 1 + known), max(0, runs - known))
+        return self._unchanged[:runs]
+
+    def _count_runs(self) -> tuple[int, int]:
+        """Return how many runs it takes to confirm a setting, and how many to make if there is time."""
+        if self._is_outage:
+            return 1 + PAIRS_MIN, 1 + PAIRS_MAX
+        fewest = CLEAN_RUNS_MIN if self._signature.is_about_safety else 1 + PAIRS_MIN
+        counts = count_confirming_runs(self._diagnosis.failures, self._diagnosis.runs)
+        if self._diagnosis.recurs and counts[0] > fewest:  # the whole scenario fails more often than its cut
+            failures = sum(outcome.has_failed for outcome in self._run_unchanged(PAIRS_MIN))
+            if failures:
+                counts = min(counts, count_confirming_runs(failures, PAIRS_MIN))
+        return max(counts[0], fewest), max(counts[1], fewest)
+
     def _confirm(self, trial: Trial, present: Trial, is_owed: bool) -> Trial:
         is_strict = self._signature.is_about_safety
-        needed, wanted = count_confirming_runs(self._diagnosis.failures, self._diagnosis.runs)
-        needed = max(needed, CLEAN_RUNS_MIN if is_strict else 1 + PAIRS_MIN)
-        wanted = max(wanted, needed)
-        if self._is_outage:
-            needed, wanted = 1 + PAIRS_MIN, 1 + PAIRS_MAX
+        needed, wanted = self._count_runs()
         share_s = work_s() + self._budget_s / 4
         runs: list[Outcome] = []
         for outcome in self._run_whole(trial.change):
@@ -301,9 +315,7 @@ class _Search:
         from scipy.special import stdtrit  # imported late: it is slow
 
         further = trial.confirming[1:]
-        known = len(self._unchanged)
-        self._unchanged += islice(self._run_whole(present.change, 1 + known), max(0, len(further) - known))
-        pairs = list(zip(self._unchanged, further, strict=False))
+        pairs = list(zip(self._run_unchanged(len(further)), further, strict=True))
         gains = [before.harm - after.harm for before, after in pairs]
         saved = fmean(gains)
         if saved == inf:  # the unchanged scenario has raised an exception
@@ -357,7 +369,7 @@ class _Search:
 def measure(signature: FailureSignature, tolerated: Collection[str], case: Case) -> Outcome:
     """Run a test case, and return what speaks for and against its settings."""
     try:
-        result = run_as_written(case, case["seed"])
+        result = _for_judging(run_as_written(case, case["seed"], digest=False))
     except Exception:  # the setting is refused, or the protocol raises with it
         return Outcome(signature.name == EXCEPTION, inf, objection="an exception")
     metrics = result.metrics
@@ -373,11 +385,11 @@ def measure(signature: FailureSignature, tolerated: Collection[str], case: Case)
         has_failed = has_failed or (signature.is_guaranteed and not signature.is_absent(case))
         harm = (amount or 1) if has_failed else 0
     # A run that has the failure fails its checks anyway, so only a breach of safety is news.
-    findings = (each for each in _list_findings(result) if not has_failed or each.severity is Severity.UNSAFE)
+    findings = (each for each in result.findings if not has_failed or each.severity is Severity.UNSAFE)
     against = (each.title for each in findings if _speaks_against(each, tolerated))
     outcome = Outcome(has_failed, harm, amount, downtime_s, metrics["split_brain_time"], next(against, ""))
     limit = signature.condition if signature.period_ns else None
-    trouble = filter(_asks_for_trouble, result.preconditions or ())
+    trouble = filter(_asks_for_trouble, result.scenario.preconditions if result.scenario else ())
     return outcome._replace(
         has_outage=limit is not None and limit.holds(metrics["longest_outage"]) is False,
         lacks_trouble=any(not each.holds(metrics[each.metric]) for each in trouble),
@@ -395,14 +407,14 @@ def _speaks_against(finding: Finding, tolerated: Collection[str]) -> bool:
     return is_bad and finding.code not in tolerated
 
 
-def _list_findings(result: Result) -> list[Finding]:
-    """Return the findings by which a run's settings are judged.
+def _for_judging(result: Result) -> Result:
+    """Return a run with the checks by which its settings are judged.
 
-    They ignore `>= 0`, which hides what the run left unknown, and the preconditions that ask for trouble.
+    They lack `>= 0`, which hides what the run left unknown, and the preconditions that ask for trouble.
     """
     limits = [condition for condition in result.expect or () if not condition.allows_any]
     preconditions = [each for each in result.preconditions or () if not _asks_for_trouble(each)]
-    return replace(result, expect=limits, preconditions=preconditions).findings
+    return replace(result, expect=limits, preconditions=preconditions)
 
 
 def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
@@ -410,7 +422,7 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
 
     `explained` is the metric of the finding that it has to prevent.
     """
-    found = _list_findings(incident)
+    found = _for_judging(incident).findings
     tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
     codes = {finding.code for finding in found}
     tolerated |= codes & {*WEAK_SCENARIO, *UNSAFE_SETTINGS}
