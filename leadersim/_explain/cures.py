@@ -21,6 +21,7 @@ from analysis.render.downtime import NOTABLE
 from analysis.result import Result
 from leadersim._cases.editing import Case, put
 from leadersim._explain.ablation import Diagnosis, count_confirming_runs, with_seed
+from leadersim._explain.cut import Cut
 from leadersim._explain.failure import FailureSignature
 from leadersim._explain.mitigations import FENCING, Mitigation, choose_stretch
 from leadersim._explain.stretching import stretch_faults
@@ -337,10 +338,13 @@ class _Search:
     def _stretch(self, trial: Trial, factor: int) -> Trial:
         """Return a cure as a stopgap if it stops helping when the faults are longer."""
         diagnosis = self._diagnosis
+        # An irrelevant fault might do a harm of its own if it were longer.
+        cut, removed = diagnosis.cut, diagnosis.irrelevant
+        if diagnosis.recurs and self._signature.is_about_safety:  # it must survive the other incidents too
+            cut, removed = Cut(), frozenset()
 
         def stretch(runs: int, *settings: str) -> Iterator[Case]:
-            # An irrelevant fault might do a harm of its own if it were longer.
-            case = diagnosis.cut.apply(changed(self._case, *settings), diagnosis.irrelevant)
+            case = cut.apply(changed(self._case, *settings), removed)
             seeds = islice(self._table_seeds(), runs)
             return (stretch_faults(each, factor) for each in self._vary(case, seeds))
 
