@@ -205,7 +205,7 @@ class _Search:
         yield from (seed for seed in count(others_from) if seed != first)
 
     def _table_seeds(self) -> Iterator[int]:
-        """Yield a seed with which the cut scenario fails, which is the user's if it can be, and then others."""
+        """Yield a seed with which the cut scenario fails, if possible the user's, and then others."""
         return self._seeds(next(iter(self._diagnosis.failing), self._case["seed"]), 1)
 
     def fill_table(self, changes: Sequence[Mitigation]) -> Iterator[list[Trial]]:

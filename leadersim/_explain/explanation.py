@@ -174,7 +174,7 @@ def _explain(
 
 
 def _find_blame(case: Case, minimal: Case, incident: Result, diagnosis: Diagnosis) -> Blame | None:
-    """Return what is responsible. An unnecessary fault may be all that broke an assumption of the protocol."""
+    """Return what is responsible. An unnecessary fault may be all that broke an assumption."""
     if minimal is not case and any(violation.broken_assumption for violation in incident.violations):
         _, _, remaining = _incident(from_dict(minimal), minimal, run_as_written)
         if remaining is not None:
