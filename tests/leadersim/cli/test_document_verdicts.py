@@ -182,7 +182,7 @@ def test_interrupted_runs_are_not_finished(finished, monkeypatch):
         ("run fine.yaml", "leadersim._cli.step_runner.StepRunner.run"),
         ("run a.yaml --seeds 2 -o old.svg", "leadersim._cli.sweep_runner.SweepRunner.run"),
         ("compare a.yaml --protocol raft,lease", "leadersim._cli.sweep_runner.SweepRunner.run"),
-        ("explain a.yaml", "leadersim._explain.explanation.explain"),
+        ("explain a.yaml", "leadersim._explain.explanation.explain_loaded"),
         ("check etcd", "leadersim._addons.check.results.Check._simulate"),
         ("report saved", "leadersim._reporting.read"),
     ],
