@@ -238,12 +238,17 @@ class _Search:
     def judge(self, trial: Trial, present: Trial, better: Sequence[Trial]) -> Trial:
         """Return a promising trial with the verdict of further runs, if they are worth their time."""
         found = [each for each in better if each.verdict in CONFIRMED]
-        goes_further = any({*each.change.paths} <= {*trial.change.paths} for each in found)
-        has_enough = sum(each.verdict is not Verdict.STOPGAP for each in found) == 2
+        # A shorter timeout may be a cure although a longer one was only a stopgap.
+        cures = [each for each in found if each.verdict is not Verdict.STOPGAP]
+        alike = found if trial.change.delays_failover else cures
+        goes_further = any({*each.change.paths} <= {*trial.change.paths} for each in alike)
+        has_enough = len(cures) == 2
         factor = choose_stretch(trial.change, self._scenario, self._diagnosis.needed)
+        if self._signature.is_about_safety and trial.change.hastens_failover and self._scenario.faults:
+            factor = 2  # a wider margin, such as an earlier `renew_deadline`, may just cover a clock step
         # Until one is confirmed, the candidates share a number of runs beyond the budget.
         spent = sum(len(each.confirming) for each in better if not self._is_futile(each))
-        is_owed = spent + PAIRS_MIN < CLEAN_RUNS_MIN and not found and not self._is_futile(trial)
+        is_owed = spent + PAIRS_MIN < CLEAN_RUNS_MIN and not cures and not self._is_futile(trial)
         if goes_further or has_enough or (work_s() > self._end_s and not is_owed):
             return trial
         trial = self._confirm(trial, present, is_owed)

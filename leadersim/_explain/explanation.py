@@ -277,7 +277,7 @@ class Explanation(HasVerdict, Displayable):
           problem without them too. They are then not `necessary`.
 
         If the reruns covered only one incident, they are what `failures_without` counts. The faults before
-        that incident then share one row at the end, and so do those after it.
+        that incident then share the first row, and those after it the last.
         """
         import pandas as pd
 

@@ -25,11 +25,11 @@ def interrupt(*_, **__):
 
 @pytest.mark.parametrize(
     ("owner", "step", "known"),
-    [(explanation, "choose_cut", 1), (explanation, "find_cures", 2), (cures._Search, "judge", 3)],
+    [(explanation, "choose_cut", 1), (explanation, "find_cures", 2), (cures, "count_confirming_runs", 3)],
 )
 def test_an_interrupted_search_prints_each_finished_part_once(owner, step, known, monkeypatch):
     monkeypatch.setattr(owner, step, interrupt)
-    done = command("explain", SCENARIO, "--jobs", 1)
+    done = command("explain", SCENARIO, "--set", "expect={longest_outage: < 150ms}", "--jobs", 1)
 
     assert done.code == Exit.INTERRUPTED
     assert [done.out.count(part) for part in PARTS] == [1] * known + [0] * (len(PARTS) - known)

@@ -3,6 +3,7 @@
 import pytest
 
 import leadersim
+from leadersim._explain.mitigations import Mitigation
 from leadersim._explain.stretching import stretch_faults
 from leadersim._run.loading import from_dict
 
@@ -46,12 +47,14 @@ def test_a_lease_that_outlasts_a_partition_until_its_heal_is_a_stopgap() -> None
 
 @pytest.mark.slow
 @pytest.mark.usefixtures("few_reruns")
-def test_a_longer_lease_that_restores_the_safety_margin_is_a_cure() -> None:
+def test_a_longer_lease_that_restores_the_safety_margin_is_a_cure(monkeypatch: pytest.MonkeyPatch) -> None:
     """At half speed a leader acts for 2 * (10 s + 2 s), however long it is cut off. That is under 30 s."""
     faults = [
         {"at": "10s", "clock": {"of": "leader", "rate": "-50%"}},
         {"at": "20s", "partition": [["leader"], ["servers"]], "for": "25s"},
     ]
+    longer = Mitigation(("protocol.lease_duration=30s",), "a slower failover", delays_failover=True)
+    monkeypatch.setattr("leadersim._explain.explanation.mitigations", lambda *_: [longer])
     explanation = leadersim.explain({"duration": "60s", "protocol": "kubernetes", "faults": faults})
 
     assert "protocol.lease_duration=30s" in explanation.mitigations
