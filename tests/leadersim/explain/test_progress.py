@@ -14,7 +14,7 @@ from tests.support.paths import ROOT
 from tests.support.screens import command
 
 SCENARIO = ROOT / "tests/data/explain/failed-expectation.yaml"
-PARTS = ["What happened", "Which faults are needed", "What prevents it", "replay:"]
+PARTS = ["What happened", "Which faults are needed", "Each setting was run", "Cost:"]
 
 pytestmark = pytest.mark.usefixtures("hasty")
 
