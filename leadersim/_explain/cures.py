@@ -80,7 +80,7 @@ class Outcome(NamedTuple):
     amount: float | None = None  # the value of the metric that is explained
     downtime_s: float | None = None
     split_brain_s: float | None = None
-    objection: str = ""  # the title of a finding that speaks against the settings
+    objection: str = ""  # the code of a finding that speaks against the settings
     has_outage: bool = False  # whether any outage is about as long as the one that is explained
     lacks_trouble: bool = False  # whether a precondition asks for trouble that the run did not have
 
@@ -107,7 +107,7 @@ class Trial:
 
     @property
     def objection(self) -> str:
-        """The title of the first finding that speaks against it, or ""."""
+        """The code of the first finding that speaks against it, or ""."""
         return next((each.objection for each in (*self.table, *self.confirming) if each.objection), "")
 
     @property
@@ -380,7 +380,7 @@ def measure(signature: FailureSignature, tolerated: Collection[str], case: Case)
     try:
         result = _for_judging(run_as_written(case, case["seed"], digest=False))
     except Exception:  # the setting is refused, or the protocol raises with it
-        return Outcome(signature.name == EXCEPTION, inf, objection="an exception")
+        return Outcome(signature.name == EXCEPTION, inf, objection="simulation-failed")
     metrics = result.metrics
     downtime_s = metrics["downtime"] or 0
     if not metrics["not_recovered"]:  # how long a run waits in vain depends on the timeouts
@@ -395,7 +395,7 @@ def measure(signature: FailureSignature, tolerated: Collection[str], case: Case)
         harm = (amount or 1) if has_failed else 0
     # A run that has the failure fails its checks anyway, so only a breach of safety is news.
     findings = (each for each in result.findings if not has_failed or each.severity is Severity.UNSAFE)
-    against = (each.title for each in findings if _speaks_against(each, tolerated))
+    against = (each.code for each in findings if _speaks_against(each, tolerated))
     outcome = Outcome(has_failed, harm, amount, downtime_s, metrics["split_brain_time"], next(against, ""))
     limit = signature.condition if signature.period_ns else None
     trouble = filter(_asks_for_trouble, result.scenario.preconditions if result.scenario else ())

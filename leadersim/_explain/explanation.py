@@ -294,7 +294,8 @@ class Explanation(HasVerdict, Displayable):
             keys. `chain` lists the events that led to the problem, and `blame` says what is at fault.
             `stopgaps` lists settings that help only because a timeout outlasts the faults, and `improvements`
             lists settings that help only in some runs or only a little, unless the problem is one of safety.
-            `settings` has every setting that was tried, with its `verdict`. `minimal` is the scenario
+            `settings` has every setting that was tried, with its `verdict`, its runs in the `table`, and as
+            `objection` the code of a finding for which it was rejected. `minimal` is the scenario
             without the faults that do not matter. The dict also gives the numbers of runs behind these
             results. `cut_at` is the `duration` of those runs in seconds, or None if they covered the whole
             scenario. `recurs` is true if the problem was also seen outside the part that they covered.
