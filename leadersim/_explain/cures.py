@@ -252,6 +252,9 @@ class _Search:
         if goes_further or has_enough or (work_s() > self._end_s and not is_owed):
             return trial
         trial = self._confirm(trial, present, is_owed)
+        is_undecided = trial.verdict is Verdict.UNCONFIRMED and len(trial.confirming) <= 2 * PAIRS_MIN
+        if is_undecided and is_owed and self._is_outage:  # among so few pairs, one odd seed hides any saving
+            trial = self._confirm(trial, present, is_owed)
         if trial.verdict in CONFIRMED and factor > 1:
             trial = self._stretch(trial, factor)
         if trial.change.delays_failover and trial.verdict in CONFIRMED and not found:
@@ -296,8 +299,10 @@ class _Search:
         is_strict = self._signature.is_about_safety
         needed, wanted = self._count_runs()
         share_s = work_s() + self._budget_s / 4
-        runs: list[Outcome] = []
-        for outcome in self._run_whole(trial.change):
+        runs = list(trial.confirming)
+        if runs:  # this is the second attempt
+            needed += PAIRS_MIN
+        for outcome in self._run_whole(trial.change, len(runs)):
             runs.append(outcome)
             has_failed = any(each.has_failed for each in (*trial.table, *runs))
             if outcome.objection or (has_failed and (is_strict or self._is_outage)):
