@@ -172,6 +172,8 @@ def _find_gap_of_scenario(summary: Summary, values: Mapping[str, object]) -> str
         return "has runs that raised an exception"
     if gaps := summary.above_zero("year_gap"):
         return str(gaps[min(gaps)])
+    if 0 < len(summary.above_zero("misses_leader")) == summary.runs:
+        return "names a node that led in no seed; run more seeds, or select `random` or `a follower`"
     # A failure hides from the verdict that other checks are unknown.
     is_unknown = any(check.outcome == "unknown" and check.kind != "expect" for check in summary.checks)
     if is_unknown or summary.status == "inconclusive":
@@ -236,15 +238,21 @@ def _describe(name: str, values: Mapping[str, Any]) -> str:
 
 def _format(year: Year) -> list[str]:
     row = year.as_row()
-    more = "> " if year.gaps else ""
-    split = "<1ms" if 0 < year.split_brain_time < 0.001 else format_value(year.split_brain_time, "seconds")
+    split = _format_total(year.split_brain_time, year)
     return [
-        more + format_value(year.downtime, "seconds"),
+        _format_total(year.downtime, year),
         _format_share(row["availability"]),
         _format_share(row["availability_low"]),
-        Alarming(more + split) if year.split_brain_time else "unknown" if year.gaps else split,
+        Alarming(split) if year.split_brain_time else split,
         row["largest_cause"],
     ]
+
+
+def _format_total(total_s: float, year: Year) -> str:
+    text = "<1ms" if 0 < total_s < 0.001 else format_value(total_s, "seconds")
+    if not year.gaps:
+        return text
+    return f"> {text}" if total_s >= 0.001 else "unknown"
 
 
 def _format_share(share: float | None) -> str:
