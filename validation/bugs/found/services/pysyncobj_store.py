@@ -5,12 +5,12 @@ from pysyncobj import SyncObj, SyncObjConf, replicated
 from leadersim import applied, leading, node, proposals, service
 
 
-class Store(SyncObj):
+class Store(SyncObj):  # type: ignore[misc]
     def __init__(self, *arguments: object) -> None:
         super().__init__(*arguments)
         self.count = 0
 
-    @replicated
+    @replicated  # type: ignore[untyped-decorator]
     def write(self, value: str) -> None:
         self.count += 1
         applied(self.count, value)
