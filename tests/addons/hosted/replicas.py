@@ -32,7 +32,7 @@ def main(script: str = "agree") -> None:
 def print_proposals(padding: int = 10_000) -> None:
     """Lead for the first 10 s, and print each value that n1 is given."""
     started = time.monotonic()
-    leading(lambda: node() == "n1" and time.monotonic() - started < 10, token=lambda: os.getpid())
+    leading(lambda: node() == "n1", until=lambda: started + 10, token=lambda: os.getpid())
     for value in proposals(padding):
         print(round(time.monotonic() - started, 3), len(value) - len(value.rstrip(".")), value.rstrip("."))
 
