@@ -26,6 +26,7 @@ def main(script: str = "agree") -> None:
     }
     for index, command in scripts[script]:
         applied(index, command)  # type: ignore[arg-type]
+        time.sleep(0.0002)  # so that the copies advance together
     time.sleep(100)
 
 
