@@ -47,7 +47,7 @@ def message_cost(source: Source, *, by: By = None, ax: Axes | None = None) -> Ax
         The axes.
 
     Raises:
-        TraceError: A file is missing, corrupt or from another version.
+        TraceError: A file is missing, corrupt or from a newer version.
 
     Example:
         >>> from leadersim import examples, plots

@@ -59,7 +59,7 @@ def year(source: Source, *, ax: Axes | None = None) -> Axes:
 
     Raises:
         UserError: The source is a DataFrame.
-        TraceError: A file is missing, corrupt or from another version.
+        TraceError: A file is missing, corrupt or from a newer version.
 
     Example:
         >>> import leadersim

@@ -6,7 +6,7 @@ see a million runs names the columns that it needs, and does not have to know wh
 
 from __future__ import annotations
 
-from collections.abc import Iterator, Mapping, Sequence
+from collections.abc import Iterable, Iterator, Mapping, Sequence
 from itertools import chain
 from typing import TYPE_CHECKING, Any
 
@@ -112,16 +112,15 @@ class ChunkedTables:
 
     Attributes:
         chunks: The runs, in the order in which they were added.
-        revision: A number that grows whenever runs are added.
     """
 
-    def __init__(self) -> None:
+    def __init__(self, chunks: Iterable[Chunk] = ()) -> None:
         self.chunks: list[Chunk] = []
-        self.revision = 0
+        for chunk in chunks:
+            self.add(chunk)
 
     def add(self, chunk: Chunk) -> None:
         """Add runs. Even if Ctrl-C interrupts this, either all their rows are added or none."""
-        self.revision += 1  # first, or an interrupt could leave a cached result without the new runs
         self.chunks.append(chunk)
 
         # Slow runs arrive in chunks of one or two.

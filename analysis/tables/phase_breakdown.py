@@ -59,7 +59,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
         - `not_recovered` (boolean): whether the run ended before a new leader could serve clients.
 
     Raises:
-        TraceError: A file is missing, corrupt or from another version.
+        TraceError: A file is missing, corrupt or from a newer version.
 
     Example:
         >>> import leadersim

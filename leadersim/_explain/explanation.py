@@ -127,7 +127,6 @@ def _explain_saved_files(case: Case, origin: ReplayCommand, jobs: int | None) ->
     incident = replace(
         explanation.incident,
         _command=origin,
-        replay=origin.format(explanation.incident.seed),
         notices=[*explanation.incident.notices, Finding("saved-files")],
         excerpt=None,  # it would repeat the run in the calling process
     )

@@ -5,6 +5,7 @@ from dataclasses import replace
 from typing import Any
 
 from analysis.checks import check_run
+from analysis.summary.chunks import Chunk
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
@@ -38,8 +39,9 @@ def summary_of(
 ) -> Summary:
     """Return the summary of runs whose events depend on the seed. A `name` with "=" is a varied setting."""
     varied = dict([name.split("=")]) if "=" in name else {}
-    summary = Summary("toy", "raft" if varied else name, varied, expect)
+    chunks = []
     for seed in range(runs):
         one = ten_seconds(*happened(seed), seed=seed, **start)
-        summary.add(rows_of(one.metrics, check_run(one.metrics, (), expect), SUMMARY_METRICS, TABLES))
-    return summary
+        rows = rows_of(one.metrics, check_run(one.metrics, (), expect), SUMMARY_METRICS, TABLES)
+        chunks.append(Chunk(rows))
+    return Summary("toy", "raft" if varied else name, varied, expect).with_runs(chunks)

@@ -10,7 +10,6 @@ from pathlib import Path
 import pytest
 
 from analysis.combination import combine
-from analysis.compare.limits import add_limits
 from analysis.sweep import Sweep
 from leadersim._arguments.limits import read_limit
 from protocols.api import MS
@@ -44,8 +43,7 @@ def require(condition, *folders):
     """Return the sweep of some folders, each of which is a row or a list of rows."""
     sweeps = [Sweep(each if isinstance(each, list) else [each]) for each in folders]
     sweep = combine(sweeps, [Path(name) for name in "abc"[: len(sweeps)]])
-    add_limits(sweep._summaries, [read_limit(condition)])
-    return sweep
+    return sweep._with_limits([read_limit(condition)])
 
 
 def list_codes(sweep):

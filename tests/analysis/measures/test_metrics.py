@@ -99,7 +99,7 @@ def measured() -> Metrics:
 
 
 @pytest.mark.parametrize("name", sorted(NUMBERS))
-def test_counts_shares_and_rates_are_those_calculated_by_hand(name: str) -> None:
+def test_counts_shares_and_rates_follow_from_their_definitions(name: str) -> None:
     """Each metric has the value that its description promises."""
     assert measured()[name] == pytest.approx(NUMBERS[name])
 

@@ -23,6 +23,8 @@ from analysis.formatting import (
 )
 from analysis.measures.fault_history import fault_spans
 from analysis.plots.style import HUES, figure_of
+from analysis.summary.chunks import Chunk
+from analysis.sweep import Sweep
 from leadersim._cli.commands.report import KINDS as NAMES
 from leadersim._sweep.crashed_runs import crashed
 from sim.errors import UserError
@@ -380,8 +382,9 @@ def pauses() -> Any:
     faults = [{"at": "1s", "pause": "leader", "for": "1s"}]
     scenario = {"duration": "3s", "protocol": "raft", "faults": faults}
     sweep = leadersim.sweep(scenario, seeds=2, vary={"faults.0.for": ["10ms", "1s"]}, jobs=1)
-    sweep._summaries[1].add(crashed(2, "KeyError"))
-    return replace(sweep, planned=8)
+    short, long = sweep._summaries
+    long = long.with_runs([*long.tables.chunks, Chunk(crashed(2, "KeyError"))])
+    return Sweep([short, long], 8, dict(zip([short, long], sweep.scenarios, strict=True)))
 
 
 def words(ax: Axes) -> str:

@@ -1,12 +1,7 @@
-"""Reading a summary, or an object that holds one, does not change what it shows after `add`."""
+"""A summary with other runs is a new one, whatever was read of the old one."""
 
-from collections.abc import Callable
 from functools import cached_property
 
-import pytest
-
-from analysis.compare.comparison import Comparison
-from analysis.summary.runs import TABLES
 from analysis.summary.summary import Summary
 from analysis.sweep import Sweep
 from sim.trace.records import LostLeadership, Paused, Record, Resumed
@@ -14,20 +9,13 @@ from tests.support.cli_fakes import S
 from tests.support.synthetic_runs import elected, fault, pause_fault
 from tests.support.synthetic_summaries import summary_of, ten_seconds
 
-HOLDERS: dict[str, Callable[[Summary], object]] = {
-    "summary": lambda summary: summary,
-    "comparison": lambda summary: Comparison([summary, summary_of(outage, 1, "lease")]),
-    "sweep": lambda summary: Sweep([summary]),
-    "unfinished sweep": lambda summary: Sweep([summary], planned=2),
-}
-
 
 def outage(seed: int) -> list[Record]:
     """Return a pause that the leader survives."""
     return pause_fault(2 * S, 3 * S, "n1")
 
 
-def add_worse_run(summary: Summary) -> None:
+def add_worse_run(summary: Summary) -> Summary:
     """Add a run that has the same outage, followed by a leader change and two leaders in one term."""
     worse = ten_seconds(
         *outage(1),
@@ -38,7 +26,7 @@ def add_worse_run(summary: Summary) -> None:
         LostLeadership(7 * S, "n1", 1, "deposed"),
         seed=1,
     )._summary
-    summary.add({table: list(worse.rows(table)) for table in ("runs", *TABLES)})
+    return summary.with_runs([*summary.tables.chunks, *worse.tables.chunks])
 
 
 def read_properties(holder: object) -> dict[str, str]:
@@ -53,30 +41,16 @@ def read_properties(holder: object) -> dict[str, str]:
     return values
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("kind", HOLDERS)
-def test_added_runs_show_even_if_everything_was_read_before(kind: str) -> None:
+def test_a_copy_with_further_runs_shows_them_and_leaves_the_original_alone():
     summary = summary_of(outage, 1)
-    holder = HOLDERS[kind](summary)
-    before = read_properties(holder)
-    add_worse_run(summary)
+    before = read_properties(summary)
+    longer = read_properties(add_worse_run(summary))
 
-    unread = summary_of(outage, 1)
-    add_worse_run(unread)
-
-    assert read_properties(holder) == read_properties(HOLDERS[kind](unread)) != before
+    assert longer == read_properties(add_worse_run(summary_of(outage, 1))) != before
+    assert read_properties(summary) == before
 
 
-def test_the_verdict_of_a_result_follows_its_summary() -> None:
-    result = ten_seconds(*outage(0))
-    assert result.verdict.status == "pass"
-
-    add_worse_run(result._summary)
-
-    assert result.verdict.status == "fail"
-
-
-def test_a_table_is_built_once_while_no_run_is_added() -> None:
+def test_a_table_is_built_once() -> None:
     """A column that a user assigns to it must stay."""
     sweep = Sweep([summary_of(outage, 1)])
 
