@@ -1,6 +1,6 @@
 """Small synthetic results for examples and tests. They are public as `leadersim.examples`."""
 
-from analysis.result import Result
+from analysis.results.result import Result
 from protocols.api import MS
 from sim.trace.client_stats import Costs, OperationTally
 from sim.trace.records import (

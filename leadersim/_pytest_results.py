@@ -135,7 +135,7 @@ def _is_result(value: object) -> bool:
 
 def _describe(result: object) -> str:
     from analysis.render import Answer
-    from analysis.verdict import Verdict
+    from analysis.summary.verdict import Verdict
     from sim.escaping import defuse_ci_commands
 
     if isinstance(result, Verdict):

@@ -17,7 +17,6 @@ from matplotlib.text import Text
 
 from analysis.compare.cases import NOT_RUN, Cases, describe_only_protocol, tabulate_protocols
 from analysis.compare.table import Quantity, choose_quantities, label_rows, list_footnotes
-from analysis.findings import ANOMALY_CODES
 from analysis.measures.distribution import Observed
 from analysis.plots.series import choose_colors
 from analysis.plots.sheet import GAP, LINE, MARGIN, ROW, Sheet
@@ -34,6 +33,7 @@ from analysis.plots.style import (
     truncate,
 )
 from analysis.render import Alarming, Column
+from analysis.summary.run_findings import ANOMALY_CODES
 from analysis.summary.summary import Summary
 
 MAX_ROWS = 200

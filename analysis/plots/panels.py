@@ -15,11 +15,11 @@ from analysis.compare.three_results import (
     split_brain_time,
     spread_mean,
 )
-from analysis.findings import ANOMALY_CODES
 from analysis.measures.columns import column_name, find_unit, list_hidden_columns, stored_columns
 from analysis.measures.election_time import TIMES
 from analysis.plots.style import LOG_RATIO
 from analysis.summary.figures import availability_title, has_lasting_split, has_several_elections
+from analysis.summary.run_findings import ANOMALY_CODES
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import Summary
 from analysis.summary.varied import setting_column

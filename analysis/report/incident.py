@@ -9,7 +9,6 @@ from dataclasses import dataclass
 from operator import attrgetter
 
 from analysis.checks import check_zero
-from analysis.findings import ANOMALY_CODES
 from analysis.formatting import (
     capitalise,
     format_count,
@@ -38,6 +37,7 @@ from analysis.render import (
 from analysis.render.downtime import downtime_of, remarks_on
 from analysis.render.faults import describe_accepted, name_fault
 from analysis.summary.events import events_table
+from analysis.summary.run_findings import ANOMALY_CODES
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import IF_INTENDED, TO_DECIDE
 from sim.trace.wording import join_words

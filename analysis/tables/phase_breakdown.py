@@ -9,7 +9,7 @@ import pandas as pd
 from analysis.measures.columns import series, with_columns
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.timeline import Interval, overlap_ns
-from analysis.result import Result
+from analysis.results.result import Result
 from analysis.tables.per_run import Source, run_columns, table
 from sim.trace.records import Crashed, FsyncCompleted, Message, Record, SaveStarted
 

@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from analysis.render import Finding, Severity
 from analysis.render.downtime import NOTABLE
-from analysis.result import Result
+from analysis.results.result import Result
 from leadersim._cases.editing import Case, put
 from leadersim._explain.ablation import Diagnosis, count_confirming_runs, with_seed
 from leadersim._explain.cut import Cut

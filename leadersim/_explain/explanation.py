@@ -8,11 +8,11 @@ from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.gathering import gather
 from analysis.render import Answer, Displayable, Finding, html, markdown
 from analysis.replay_command import ReplayCommand
-from analysis.result import Result
-from analysis.verdict import HasVerdict
+from analysis.results.gathering import gather
+from analysis.results.result import Result
+from analysis.summary.verdict import HasVerdict
 from leadersim._arguments.checks import Overrides, Source, checked
 from leadersim._cases.editing import Case
 from leadersim._explain import screen

@@ -4,7 +4,7 @@ from typing import Any
 
 from analysis.render.lanes.animation import countdowns, merge_records, terms
 from analysis.render.lanes.messages import messages
-from analysis.result import Result
+from analysis.results.result import Result
 from sim.trace.records import get_start
 
 

@@ -8,7 +8,7 @@ from typing import TYPE_CHECKING
 if TYPE_CHECKING:
     from matplotlib.axes import Axes
 
-    from analysis.sweep import Sweep
+    from analysis.results.sweep import Sweep
 
 
 def draw(sweep: Sweep, path: Path | str | None, x: str | None, metric: str | None) -> Axes:

@@ -7,10 +7,10 @@ from typing import Any
 import pytest
 
 from analysis.checks import CheckResult, Outcome, check_percentile
-from analysis.gathering import gather
 from analysis.measures.metrics import Metrics
-from analysis.result import Result
-from analysis.verdict import Verdict
+from analysis.results.gathering import gather
+from analysis.results.result import Result
+from analysis.summary.verdict import Verdict
 from leadersim._run.loading import from_dict
 from sim.trace.expectation import Expectation
 from sim.trace.records import (

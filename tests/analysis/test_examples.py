@@ -12,7 +12,7 @@ import pytest
 from analysis import tables
 from analysis.examples import split_brain, three_elections
 from analysis.measures.columns import TABLES as COLUMNS
-from analysis.result import Result
+from analysis.results.result import Result
 
 MODULES = (
     "analysis.tables.across_runs",

@@ -10,7 +10,7 @@ import pytest
 
 import leadersim
 from analysis.examples import three_elections
-from analysis.result import Result
+from analysis.results.result import Result
 from analysis.scripts import recompute
 
 CRASH = {"at": "2s", "crash": "leader"}

@@ -6,12 +6,12 @@ from typing import Any
 
 import pytest
 
-from analysis.combination import combine
 from analysis.examples import split_brain
-from analysis.gathering import gather
 from analysis.render import Answer, Finding, NextStep, html
 from analysis.report.incident import IncidentAnalysis
 from analysis.report.page import of_only_run, report
+from analysis.results.combination import combine
+from analysis.results.gathering import gather
 from leadersim import Sweep, compare, run
 from protocols.api import MS
 from sim.trace.records import RunStarted, Violated

@@ -4,7 +4,7 @@ import pytest
 
 import leadersim
 from analysis.render import Displayable
-from analysis.verdict import HasVerdict
+from analysis.summary.verdict import HasVerdict
 
 PUBLIC = [value for name in leadersim.__all__ if isinstance(value := getattr(leadersim, name), type)]
 RESULTS = [

@@ -10,7 +10,7 @@ from unittest.mock import Mock, patch
 
 import pytest
 
-from analysis.result import Result
+from analysis.results.result import Result
 from leadersim import run
 from leadersim._run.loading import load
 from protocols.api import MS

@@ -10,7 +10,7 @@ import pytest
 import yaml
 
 import leadersim
-from analysis.result import Result
+from analysis.results.result import Result
 from leadersim.errors import ScenarioError
 from protocols import registry
 from sim.faults.registry import FAULTS

@@ -4,7 +4,7 @@ import pytest
 
 import leadersim
 from analysis.render.lanes import first_anomalies
-from analysis.result import Result
+from analysis.results.result import Result
 from analysis.summary.summary import Summary
 from leadersim._cases.oracle import first_finding
 from sim.attempt import attempt

@@ -13,7 +13,7 @@ import pytest
 
 import leadersim
 from analysis.confidence import quantile
-from analysis.result import Result
+from analysis.results.result import Result
 from tests.support.scenarios import scenario_file
 
 SEEDS = range(4)

@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 from analysis.measures.metrics import anomaly_metric
-from analysis.result import Result
+from analysis.results.result import Result
 from leadersim import run
 from protocols import registry
 from sim.rng.streams import Seed, Stream

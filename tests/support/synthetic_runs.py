@@ -6,7 +6,7 @@ Times are small integers: one unit is one nanosecond, and a command must commit 
 from collections.abc import Sequence
 from typing import Any
 
-from analysis.result import Result
+from analysis.results.result import Result
 from protocols.quorum_rules import QuorumRules
 from sim.faults import FAULTS
 from sim.monitors.assessment import QuorumAssessor

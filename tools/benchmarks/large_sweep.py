@@ -7,7 +7,8 @@ import numpy as np
 import pyarrow as pa
 import pyarrow.parquet as pq
 
-from analysis import reading, tables
+from analysis import tables
+from analysis.results import reading
 from analysis.saved import parts, sweeps
 from analysis.summary.chunks import Chunk
 from analysis.summary.packed_rows import PackedRows, arrow_schema

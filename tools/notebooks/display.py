@@ -14,7 +14,7 @@ from matplotlib.ticker import FixedLocator
 from PIL import Image
 
 from analysis.render.displayable import Displayable
-from analysis.result import Result
+from analysis.results.result import Result
 from leadersim._run import notebook_progress
 from leadersim._sweep import pools
 

@@ -18,8 +18,8 @@ from sim.untrusted.files import check_writable, delete, write_atomically, write_
 
 if TYPE_CHECKING:
     from analysis.render import Answer
-    from analysis.result import Result
-    from analysis.sweep import Sweep
+    from analysis.results.result import Result
+    from analysis.results.sweep import Sweep
 
 DOCUMENTS = (".html", ".md")
 PLOTS = (".png", ".svg", ".pdf")
@@ -76,9 +76,9 @@ def write_document(
 
     With `lists_runs`, the screens of the single runs that a sweep was gathered from follow its own.
     """
-    from analysis.gathering import gather
     from analysis.report.page import note_saved, of_only_run, report
-    from analysis.sweep import Sweep
+    from analysis.results.gathering import gather
+    from analysis.results.sweep import Sweep
 
     if out.suffix.lower() == ".html":
         import_matplotlib()
@@ -97,7 +97,7 @@ def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
     """Write the plot that has this name in `analysis.plots.KINDS`."""
     import_matplotlib()
     from analysis.plots import draw, render, render_comparison
-    from analysis.sweep import Sweep
+    from analysis.results.sweep import Sweep
 
     suffix = out.suffix.lower()[1:]
     if (kind, suffix) == ("comparison", "svg") and isinstance(source, Sweep) and not any(options.values()):

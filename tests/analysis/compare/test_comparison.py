@@ -10,10 +10,10 @@ import leadersim
 from analysis.compare.cases import Cases
 from analysis.compare.comparison import Comparison
 from analysis.compare.dimensions import describe_configurations, find_varied_dimensions
+from analysis.results.sweep import Sweep
 from analysis.summary.figures import format_mean
 from analysis.summary.summary import Summary
 from analysis.summary.varied import VariedNumber
-from analysis.sweep import Sweep
 from sim.trace.records import Record
 from tests.support.answers import codes
 from tests.support.cli_fakes import S

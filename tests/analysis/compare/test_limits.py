@@ -9,8 +9,8 @@ from pathlib import Path
 
 import pytest
 
-from analysis.combination import combine
-from analysis.sweep import Sweep
+from analysis.results.combination import combine
+from analysis.results.sweep import Sweep
 from leadersim._arguments.limits import read_limit
 from protocols.api import MS
 from tests.support.synthetic_summaries import failover, summary_of

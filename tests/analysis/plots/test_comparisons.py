@@ -17,9 +17,9 @@ from analysis.compare.cases import NOT_RUN
 from analysis.compare.table import tabulate
 from analysis.plots.style import ANOMALY, figure_of
 from analysis.render import Finding
+from analysis.results.sweep import Sweep
 from analysis.summary.summary import Summary
 from analysis.summary.varied import VariedNumber
-from analysis.sweep import Sweep
 from sim.errors import UserError
 from sim.trace.records import Record, Started
 from tests.support.cli_fakes import S

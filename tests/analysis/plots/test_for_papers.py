@@ -19,9 +19,9 @@ import leadersim
 from analysis import plots
 from analysis.examples import split_brain, three_elections
 from analysis.plots.style import figure_of
+from analysis.results.sweep import Sweep
 from analysis.summary.summary import Summary
 from analysis.summary.varied import VariedNumber
-from analysis.sweep import Sweep
 from tests.support.cli_fakes import S
 from tests.support.figures import find_defects
 from tests.support.synthetic_summaries import failover, summary_of

@@ -23,8 +23,8 @@ from analysis.formatting import (
 )
 from analysis.measures.fault_history import fault_spans
 from analysis.plots.style import HUES, figure_of
+from analysis.results.sweep import Sweep
 from analysis.summary.chunks import Chunk
-from analysis.sweep import Sweep
 from leadersim._cli.commands.report import KINDS as NAMES
 from leadersim._sweep.crashed_runs import crashed
 from sim.errors import UserError

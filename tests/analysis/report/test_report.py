@@ -15,7 +15,7 @@ from analysis.measures.metrics import format_metric
 from analysis.render.lanes import close_up
 from analysis.render.lanes.element import element
 from analysis.report.page import report
-from analysis.result import Result
+from analysis.results.result import Result
 from leadersim import read, run, sweep
 from leadersim._cli import status
 from leadersim._cli.output.documents import write_plot

@@ -2,8 +2,8 @@
 
 from functools import cached_property
 
+from analysis.results.sweep import Sweep
 from analysis.summary.summary import Summary
-from analysis.sweep import Sweep
 from sim.trace.records import LostLeadership, Paused, Record, Resumed
 from tests.support.cli_fakes import S
 from tests.support.synthetic_runs import elected, fault, pause_fault

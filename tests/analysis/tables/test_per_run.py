@@ -7,7 +7,7 @@ import pandas as pd
 import pytest
 
 from analysis.examples import split_brain, three_elections
-from analysis.result import Result
+from analysis.results.result import Result
 from protocols.api import SECOND
 from sim.trace.client_stats import OperationTally
 from sim.trace.records import (
@@ -201,7 +201,7 @@ def test_a_write_has_its_sender_as_node_and_its_store_in_values() -> None:
 def test_a_plain_run_imports_no_table_library() -> None:
     """A verdict and all metrics come without pandas, numpy, scipy and matplotlib."""
     code = (
-        "import sys, analysis.result; "
+        "import sys, analysis.results.result; "
         "print([m for m in ('pandas', 'numpy', 'scipy', 'matplotlib', 'simpy') if m in sys.modules])"
     )
     done = subprocess.run([sys.executable, "-c", code], cwd=ROOT, capture_output=True, text=True, check=True)

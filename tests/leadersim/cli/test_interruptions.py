@@ -10,7 +10,7 @@ from typing import Any, NoReturn
 
 import pytest
 
-from analysis.result import Result
+from analysis.results.result import Result
 from leadersim._explain import explanation
 from leadersim._fuzz import fuzzer, search
 from leadersim._sweep import SweepPlan, run_sweep

@@ -8,11 +8,11 @@ import pandas as pd
 import pytest
 
 import leadersim
-from analysis.gathering import gather
 from analysis.measures.columns import TABLES, column_name
+from analysis.results.gathering import gather
+from analysis.results.sweep import Sweep
 from analysis.saved.parts import STORED
 from analysis.summary.varied import setting_column
-from analysis.sweep import Sweep
 from analysis.tables import distributions, failover_phases, runs
 from sim.errors import ScenarioError, UserError
 from sim.scenario.common_settings import FULL_PATHS

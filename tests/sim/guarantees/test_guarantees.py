@@ -10,7 +10,7 @@ from typing import Any
 import pytest
 
 import sim.guarantees.assumptions
-from analysis.result import Result
+from analysis.results.result import Result
 from leadersim import run
 from leadersim._run.loading import from_dict
 from protocols import registry

@@ -33,13 +33,19 @@ from analysis.measures.columns import (
     with_columns,
 )
 from analysis.render import Answer, Conclusion, Displayable, Finding
-from analysis.result import Result
-from analysis.row_matching import has_same_values, list_stored_tables, matches, read_row, share_columns
+from analysis.results.result import Result
+from analysis.results.row_matching import (
+    has_same_values,
+    list_stored_tables,
+    matches,
+    read_row,
+    share_columns,
+)
 from analysis.saved import sweeps
 from analysis.saved.parts import STORED
 from analysis.summary.summary import IF_INTENDED, TO_DECIDE, Summary
 from analysis.summary.varied import cells
-from analysis.verdict import HasVerdict
+from analysis.summary.verdict import HasVerdict
 from sim.errors import TraceError, UserError
 from sim.interface import Argument, is_command_line, one_call
 from sim.untrusted.files import expand_home

@@ -29,7 +29,7 @@ from analysis.summary.events import events_table
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import Summary, suggest_fix
-from analysis.verdict import HasVerdict, Verdict
+from analysis.summary.verdict import HasVerdict, Verdict
 from sim.interface import one_call
 from sim.trace.expectation import Expectation
 from sim.trace.records import (

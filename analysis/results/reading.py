@@ -3,10 +3,10 @@
 from collections.abc import Collection
 from pathlib import Path
 
-from analysis.gathering import gather
-from analysis.result import Result
+from analysis.results.gathering import gather
+from analysis.results.result import Result
+from analysis.results.sweep import Sweep
 from analysis.saved import runs, sweeps
-from analysis.sweep import Sweep
 from sim.errors import TraceError
 from sim.untrusted.file_kinds import SWEEP_FILE, TRACE_FILE, run_folders
 from sim.untrusted.files import entries

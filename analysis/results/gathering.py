@@ -6,14 +6,14 @@ from typing import NamedTuple
 from analysis.formatting import setting_name
 from analysis.grouping import group_by
 from analysis.measures.metrics import METRICS
-from analysis.result import Result
+from analysis.results.result import Result
+from analysis.results.sweep import Sweep
 from analysis.saved.parts import STORED
 from analysis.saved.runs import MissingRun
 from analysis.saved.scenarios import abbreviate_samples
 from analysis.summary.chunks import Chunk
 from analysis.summary.summary import Summary
 from analysis.summary.varied import NOT_VARIED, SETTINGS, flatten_settings
-from analysis.sweep import Sweep
 
 
 def _list_settings(values: Mapping[str, object], release: str) -> frozenset[tuple[str, str]]:

@@ -7,13 +7,13 @@ from itertools import count
 from pathlib import Path
 from typing import Any, NamedTuple
 
-from analysis.gathering import Variants, gather
 from analysis.grouping import group_by
 from analysis.render import Finding
-from analysis.result import Result
+from analysis.results.gathering import Variants, gather
+from analysis.results.result import Result
+from analysis.results.sweep import Sweep
 from analysis.summary.summary import Summary
 from analysis.summary.varied import NOT_VARIED, SETTINGS
-from analysis.sweep import Sweep
 
 _NAMED_MAX = 3
 """The most folders that the label of a row lists."""

@@ -1,0 +1,1 @@
+"""What users get: `Result` and `Sweep`, and reading, gathering and combining them."""
