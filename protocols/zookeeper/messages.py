@@ -38,6 +38,7 @@ class Txn:
     session: int  # 0 if no session requested it
     xid: int
     operation: Any  # a tuple, or a `protocols.api.Request`
+    time_ms: int = 0  # on the leader's wall clock
 
 
 # Between the leader and its followers -----------------------------------------------------------

@@ -35,6 +35,8 @@ class Znode:
     pzxid: int  # the last transaction that added or removed a child
     version: int = 0
     created_children: int = 0  # including deleted children; it is the next sequence number
+    ctime_ms: int = 0  # the time of the transaction `czxid`
+    mtime_ms: int = 0  # the time of the transaction `mzxid`
 
 
 @dataclass(frozen=True, slots=True)
@@ -118,7 +120,15 @@ class DataTree:
         if path in self.nodes:
             return Outcome("node_exists")
         owner = txn.session if ephemeral else 0
-        self.nodes[path] = Znode(data, owner, czxid=txn.zxid, mzxid=txn.zxid, pzxid=txn.zxid)
+        self.nodes[path] = Znode(
+            data,
+            owner,
+            czxid=txn.zxid,
+            mzxid=txn.zxid,
+            pzxid=txn.zxid,
+            ctime_ms=txn.time_ms,
+            mtime_ms=txn.time_ms,
+        )
         self.children[path] = {}
         self.children[parent_path][path] = None
         self.nodes[parent_path] = replace(
@@ -144,7 +154,9 @@ class DataTree:
         if error:
             return Outcome(error)
         node = self.nodes[path]
-        self.nodes[path] = replace(node, data=data, mzxid=txn.zxid, version=node.version + 1)
+        self.nodes[path] = replace(
+            node, data=data, mzxid=txn.zxid, mtime_ms=txn.time_ms, version=node.version + 1
+        )
         return Outcome(value=node.version + 1, events=(("changed", path),))
 
     def _check_version(self, path: str, version: int) -> str:

@@ -3,7 +3,8 @@
 `make -C validation servers` starts each server on loopback, runs its dialogue (`NAME_calls.py` here)
 and writes the answers to `answers/`. `tests/addons/hosted/servers` runs the same dialogues in the
 simulator. The programs must be on PATH: Debian has postgresql and etcd-server, and conda-forge has
-kubernetes-server and redis-server=7.4. Give names as arguments to record only those servers.
+kubernetes-server and redis-server=7.4. ZooKeeper needs `java` and Debian's libzookeeper-java. Give names as
+arguments to record only those servers.
 """
 
 import json
@@ -36,9 +37,11 @@ def free_port() -> int:
 
 
 @contextmanager
-def running(name: str, arguments: str, port: int, **options: Any) -> Iterator[tuple[str, int]]:
+def running(
+    name: str, arguments: str, port: int, ask_version: str = "--version", **options: Any
+) -> Iterator[tuple[str, int]]:
     """Start a server, and yield its version and port once it listens."""
-    version = subprocess.check_output([program(name), "--version"], text=True).partition("\n")[0]
+    version = subprocess.check_output([program(name), *ask_version.split()], text=True).partition("\n")[0]
     command = [program(name), *arguments.split()]
     with subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=subprocess.DEVNULL, **options) as server:
         try:
@@ -92,9 +95,17 @@ def postgres(folder: Path, stack: ExitStack) -> tuple[str, int]:
     return stack.enter_context(running("postgres", arguments, port, **options))
 
 
+def zookeeper(folder: Path, stack: ExitStack) -> tuple[str, int]:
+    port, settings = free_port(), folder / "zoo.cfg"
+    settings.write_text(f"tickTime=2000\ndataDir={folder}\nclientPortAddress={HOST}\nclientPort={port}\n")
+    java = "-Dzookeeper.admin.enableServer=false -cp /usr/share/java/zookeeper.jar org.apache.zookeeper"
+    arguments = f"{java}.server.ZooKeeperServerMain {settings}"
+    return stack.enter_context(running("java", arguments, port, f"{java}.version.VersionInfoMain"))
+
+
 def main() -> None:
     """Record the answers, one on each line so that a change is easy to review."""
-    for start in (redis, etcd, kubernetes, postgres):
+    for start in (redis, etcd, kubernetes, postgres, zookeeper):
         name = start.__name__
         if sys.argv[1:] and name not in sys.argv[1:]:
             continue

@@ -56,6 +56,46 @@ REQUESTS: list[tuple[str, dict[str, Any]]] = [
     ("kv/compaction", {"revision": 3}), ("kv/range", {"key": A, "revision": 2}),
     ("kv/put", {"key": A, "value": B, "retry": None}), ("auth/authenticate", {"name": "a", "password": "b"}),
 ]  # fmt: skip
+MISTAKES: list[tuple[str, Any]] = [
+    # Names that etcd ignores, beside those that it knows.
+    *(("lease/grant", {"ID": 20 + number, name: 60}) for number, name in enumerate(("ttl", "Ttl", "tTL"))),
+    ("lease/grant", {"ID": 30, "TTL": 60, "ttl": 9}), ("lease/grant", {"ID": 31, "TTL": -5}),
+    *((f"lease/{verb}", {name: 30})
+        for verb in ("keepalive", "timetolive", "revoke") for name in ("id", "Id")),
+    ("kv/put", {"Key": A}), ("kv/put", {"key": A, "Value": B, "Lease": 30, "IgnoreValue": True}),
+    ("lease/timetolive", {"ID": 30, "keys": True}), ("kv/put", {"key": B, "value": C, "lease": 30}),
+    ("lease/timetolive", {"ID": 30, "Keys": True}),
+    *(("kv/put", {"key": A, name: True}) for name in ("prevKv", "prevKV", "PrevKv", "prev_KV", "prevkv")),
+    ("kv/put", {"key": A, "prevKv": False, "prev_kv": True}),
+    ("kv/put", {"key": A, "prev_kv": False, "prevKv": True}),
+    *(("kv/range", {"key": PREFIX["key"], name: Z}) for name in ("rangeEnd", "RangeEnd", "RANGE_END")),
+    ("kv/txn", {"Compare": [{"key": A}], "success": [PUT]}), ("kv/txn", {"Success": [PUT]}),
+    ("kv/txn", {"compare": [{"key": A, "Target": "VALUE", "value": C}]}),
+    ("kv/txn", {"compare": [{"key": B, "target": "VALUE", "Value": C}]}),
+    ("kv/txn", {"compare": [{"key": A, "target": "MOD", "result": "LESS", "ModRevision": 99}]}),
+    ("kv/txn", {"success": [{"RequestPut": {"key": A}}]}), ("kv/txn", {"failure": [{}]}),
+    # Values of the wrong form.
+    *(("lease/grant", {"ID": 30, "TTL": ttl})
+        for ttl in (60.0, "6_0", "+60", "060", " 60", "", True, "\u0666")),
+    *(("lease/revoke", {"ID": lease}) for lease in (2**63, 2**63 - 1, -(2**63), -(2**63) - 1, "0x1e")),
+    *(("kv/range", {"key": key}) for key in ("/a", A.rstrip("="), f"{A}\n", f"{A}=", "-_-_", 1)),
+    *(("kv/range", {"key": A, "keys_only": flag}) for flag in ("true", 1, 0)),
+    *(("kv/range", {"key": A, "sort_order": order}) for order in ("descend", "2", "", True, False, 2.0)),
+    ("kv/txn", {"compare": [{"key": A, "target": "create"}]}), ("kv/txn", {"compare": {"key": A}}),
+    ("kv/txn", {"compare": [{"key": A, "target": "CREATE", "value": "me"}]}), ("kv/txn", {"compare": [{}]}),
+    ("kv/txn", {"success": [{"request_range": {"key": A, "serializable": "yes"}}, PUT]}),
+    ("kv/txn", {"success": [PUT, {"request_range": {"key": A, "serializable": "yes"}}]}),
+    ("kv/put", {"key": A, "ignore_lease": 0}), ("kv/put", {"key": A, "unknown": float("nan")}),
+    ("kv/put", []),
+    ("kv/compaction", {"revision": 4, "physical": "yes"}),
+    # Limits.
+    ("kv/compaction", {"revision": 3}), ("kv/compaction", {"revision": 999}),
+    ("kv/compaction", {"Revision": 5}),
+    *(("kv/txn", {"compare": [{"key": A}] * count}) for count in (128, 129)),
+    ("kv/txn", {"failure": [GET] * 129}),
+    *(("kv/txn", {"failure": [{"request_txn": {"success": [GET] * count}}]}) for count in (127, 128)),
+    ("lease/revoke", {"ID": 30}), ("kv/deleterange", PREFIX),
+]  # fmt: skip
 
 
 def _normalized(value: Any) -> Any:
@@ -81,12 +121,19 @@ def _raw(host: str, port: int) -> Iterator[Any]:
     def said(stream: Any, count: int) -> Any:
         return [_normalized(json.loads(stream.readline())) for _ in range(count)]
 
-    for path, body in REQUESTS:
+    for path, body in REQUESTS + MISTAKES:
         response = post(path, body)
         answer = _normalized(json.load(response))
         if response.status != 200 and not answer["error"].startswith("etcdserver"):
             answer = answer["code"]  # the text is that of Go's JSON decoder
         yield path, body, response.status, response.chunked, answer
+    for size in (1_500_000, 1_600_000):
+        response = post("kv/put", {"key": Z, "value": b64encode(bytes(size)).decode()})
+        yield "a large value", size, response.status, _normalized(json.load(response))
+    misspelt = watch({"key": B, "StartRevision": 3, "Filters": ["NOPUT"], "WatchId": 5})
+    post("kv/put", {"key": B}).read()
+    yield "watch with names that etcd ignores", said(misspelt, 2)
+    post("kv/deleterange", {"key": B}).read()
     yield "watch of the past", said(watch({"key": B, "start_revision": 3, "prev_kv": True}), 2)
     yield "watch of compacted revisions", said(watch({"key": A, "start_revision": 2}), 2)
     watches = watch(PREFIX), watch({"key": A, "filters": ["NOPUT"], "prev_kv": True})

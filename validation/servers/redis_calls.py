@@ -20,6 +20,38 @@ EVAL "return redis.call('get', 'none')" 0; EVAL "return redis.error_reply('LOST 
 EVAL "return 1.9" 0; EVAL "return true" 0; EVALSHA 0000000000000000000000000000000000000000 0
 SCRIPT LOAD "return 1"; CLIENT SETNAME me; CLIENT GETNAME; SELECT 1; GET k; SELECT 0
 """
+MISTAKES = """
+SET k v EX 1.5; SET k v PX 1_000; SET k v PX " 100"; SET k v PX +100; SET k v PX 0100; SET k v PX -1
+SET k v EX 1 PX 1; SET k v EX 1 KEEPTTL; SET k v NX EX; SET k v EX 9223372036854775807; SETEX k 0 v
+SETEX k v 1; SET k v IFEQ v; SET k v; EXPIRE k 1.0; EXPIRE k 1 NX XX; PEXPIRE k 0; EXISTS k
+SET n 1.0; INCR n; INCRBY m 1.5
+BLPOP l -1; SELECT 16; CLIENT SETNAME "a b"; DISCARD; MULTI; MULTI; WATCH k; DISCARD
+WATCH k; SET k v; MULTI; PING; EXEC; WATCH k; MULTI; PING; EXEC; BLPOP none 0.01; EVAL "return 1" 1
+SCRIPT LOAD "return ("; EVALSHA e0e1f9fabfc9d4800c877a703b823ac0578ff8db 0
+"""
+GLOBALS = """
+os io print require dofile loadfile debug package module python server getfenv setfenv newproxy load
+loadstring gcinfo coroutine unpack utf8 collectgarbage
+"""
+SCRIPTS = [
+    "return token", "return redis.call('get', 'none') == token", "return argv[1]",
+    "return pcall(loadstring('x()'))",
+    "return os.time()", "return os.date()", "return os.getenv('HOME')", "return redis.none", "return 7 // 2",
+    "shared = 1", "function f() end", "KEYS = {}", "KEYS[1] = 'k' return KEYS[1]", "tostring = nil",
+    "redis = nil",
+    "redis.shared = 1", "redis.call = nil", "string.shared = 1", "math.floor = nil", "cjson.shared = 1",
+    "rawset(_G, 'shared', 1)", "rawset(redis, 'shared', 1)", "setmetatable(_G, nil)", "_G.shared = 1",
+    "return redis.call('ping')", "return _G.type(_G['redis'])", "return ('a'):upper()",
+    "local t = setmetatable({}, {}) rawset(t, 1, 2) return t", "return table.unpack({1})",
+    "return redis.call('set', 'k', ARGV[1])", "return redis.call('set', 'k', true)",
+    "return redis.call('set', 'k', {})", "return redis.call('set', 'k', 'v', 'px', 1.5)",
+    "return redis.call('multi')", "return redis.call('eval', 'return 1', 0)",
+    "return redis.call('get', 'none') == nil", "return redis.call('set', 'k', 'v') == 'OK'",
+    "return redis.call('set', 'k', 'v', 'nx') == false", "return {1, nil, 2}", "return '1' < 2",
+    "return bit.bor(1, 2)",
+    "return false, 'reason'",
+    *(f"return type({name})" for name in GLOBALS.split()),
+]  # fmt: skip
 
 
 def _packed(command: str) -> bytes:
@@ -29,11 +61,13 @@ def _packed(command: str) -> bytes:
 
 def _replies(host: str, port: int, protocol: int) -> Iterator[Any]:
     with socket.create_connection((host, port)) as connection:
-        for command in [f"HELLO {protocol}", *COMMANDS.strip().replace("\n", "; ").split("; ")]:
+        commands = (COMMANDS + MISTAKES.lstrip()).strip().replace("\n", "; ").split("; ")
+        scripts = [f'EVAL "{script}" 0' for script in SCRIPTS if protocol == 2]
+        for command in [f"HELLO {protocol}", *commands, *scripts]:
             connection.sendall(_packed(command))
             reply = connection.recv(4096).decode()
             # Clients choose the exception by the first word of an error. HELLO is compared up to the version.
-            yield protocol, command, reply.split()[0] if reply[0] == "-" else reply.partition(".4.")[0]
+            yield protocol, command, reply.split()[0] if reply.startswith("-") else reply.partition(".4.")[0]
 
 
 def _outcome(call: Any, *arguments: Any) -> Any:
@@ -62,10 +96,22 @@ def _client(client: Redis, address: tuple[str, int]) -> Iterator[Any]:
         client.set("k", "changed")
         pipeline.multi()
         yield "WATCH", _outcome(pipeline.set("k", "mine").execute)
+    for label, before_s, after_s in (("expires", 0, 0.3), ("had expired", 0.3, 0)):
+        with client.pipeline() as pipeline:
+            client.set("k", "mine", px=200)
+            time.sleep(before_s)
+            pipeline.watch("k")
+            time.sleep(after_s)
+            pipeline.multi()
+            yield f"a watched key {label}", _outcome(pipeline.set("k", "mine").execute)
     with client.pubsub() as subscription:
         subscription.subscribe("channel")
         time.sleep(0.1)
         yield "PUBLISH", client.publish("channel", "a"), [subscription.get_message(timeout=1) for _ in "12"]
+    names = [b"member:%02d" % number for number in range(20)]
+    client.mset(dict.fromkeys(names, ""))
+    for listed in (client.keys("member:*"), client.scan(match="member:*", count=100)[1]):
+        yield "keys are in order", listed in (names, names[::-1]), sorted(listed) == names
     client.flushall()
 
 

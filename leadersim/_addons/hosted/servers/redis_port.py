@@ -4,16 +4,19 @@
 """
 
 import asyncio
+import re
 import sys
 from collections.abc import Callable
 from functools import partial
 from importlib import import_module
 from importlib.util import find_spec, module_from_spec
+from itertools import filterfalse
 from types import ModuleType
 from typing import Any
 
 from leadersim._addons.hosted.origins import Origins, origins_of
 from leadersim._addons.hosted.scheduler import program
+from leadersim._addons.hosted.servers.hash_order import in_hash_order
 from leadersim._addons.hosted.servers.locks import find_client, serve_deletions
 from leadersim._addons.hosted.servers.refusal import refuse
 from protocols.api import SECOND, DeleteLock, NodeId
@@ -29,28 +32,47 @@ _NOT_SIMULATED = {
 """Commands that fakeredis accepts, but that would not have their effect on the clients here."""
 _LUA_SETUP = """
 local refuse = ...
-local function refusing(prefix, names)
-    return function(_, key)
-        for name in names:gmatch("%S+") do
-            if name == key then refuse(prefix .. name) end
-        end
-    end
+local globals, is_read_only, raw_set = {}, {}, rawset
+local function fail() error("Attempt to modify a readonly table", 2) end
+local function protect(view, fields)
+    is_read_only[view] = true
+    return setmetatable(view, {__index = fields, __newindex = fail, __metatable = false})
 end
-redis.replicate_commands = function() return true end
-setmetatable(redis, {__index = refusing("redis.", [[
-    set_repl acl_check_cmd breakpoint debug REDIS_VERSION REDIS_VERSION_NUM
-    REPL_ALL REPL_AOF REPL_NONE REPL_REPLICA REPL_SLAVE]])})
-setmetatable(cjson, {__index = refusing("cjson.", [[
-    new encode_sparse_array encode_max_depth decode_max_depth encode_number_precision encode_keep_buffer
-    encode_invalid_numbers decode_invalid_numbers]])})
-setmetatable(_G, {
-    __index = refusing("", "cmsgpack struct"),
-    __newindex = function() error('no new globals in a script') end,
-})
-"""
-"""Refuses what scripts have in Redis 7.4 and not in fakeredis, so that no script fails for the lack of it.
+local function refuse_fields(library, names)
+    _G[library] = setmetatable(rawget(_G, library) or {}, {__index = function(_, key)
+        for name in names:gmatch("%S+") do
+            if name == key then refuse(library .. "." .. name) end
+        end
+    end})
+end
 
-Since Redis 7.0, `replicate_commands` only returns true. The source is the Lua API reference of Redis.
+os, print, getfenv, setfenv, newproxy = nil
+refuse_fields("os", "clock")  -- its only function, which would read the real clock
+refuse_fields("cmsgpack", "pack unpack unpack_one unpack_limit")
+refuse_fields("struct", "pack unpack size")
+refuse_fields("redis", [[set_repl acl_check_cmd breakpoint debug REDIS_VERSION REDIS_VERSION_NUM
+    REPL_ALL REPL_AOF REPL_NONE REPL_REPLICA REPL_SLAVE]])
+refuse_fields("cjson", [[new encode_sparse_array encode_max_depth decode_max_depth encode_number_precision
+    encode_keep_buffer encode_invalid_numbers decode_invalid_numbers]])
+function redis.replicate_commands() return true end
+function collectgarbage() return 0 end  -- fakeredis calls it after each script, which is slow
+function rawset(target, key, value)
+    if is_read_only[target] then fail() end
+    return raw_set(target, key, value)
+end
+
+setmetatable(globals, getmetatable(_G))  -- with which fakeredis rejects undefined variables
+for name, value in pairs(_G) do
+    globals[name] = type(value) == "table" and value ~= _G and protect({}, value) or value
+end
+protect(_G, globals)
+for name in pairs(globals) do raw_set(_G, name, nil) end
+return function(keys, arguments) globals.KEYS, globals.ARGV = keys, arguments end
+"""
+"""Gives scripts the globals of Redis 7.4, all read-only. Returns the function that sets KEYS and ARGV.
+
+What Redis has and fakeredis lacks is refused, so that no script fails for the lack of it. The source is the
+Lua API reference of Redis.
 """
 
 
@@ -174,17 +196,48 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
             self._waiting.cancel()
 
     def _get_server_runtime(self, server: Any) -> Any:
-        """Return the Lua runtime, set to collect garbage and reject globals itself: fakeredis is slower."""
+        """Return the Lua runtime, with the globals of Redis."""
         if hasattr(server, "_lua_runtime"):
             return server._lua_runtime
         runtime = super()._get_server_runtime(server)
-        runtime.globals().collectgarbage = bool
-        runtime.execute(_LUA_SETUP, lambda name: refuse("redis", f"{name.decode()} in Lua scripts"))
+        server._lua_set_keys_argv = runtime.execute(
+            _LUA_SETUP, lambda name: refuse("redis", f"{name.decode()} in Lua scripts")
+        )
         return runtime
 
     def hello(self, *arguments: bytes) -> Any:
         """Implement HELLO, from which clients learn the version. fakeredis would give its own."""
         return super().hello(*arguments) | {"server": "redis", "version": f"{VERSION[0]}.{VERSION[1]}.0"}
+
+    def keys(self, pattern: bytes) -> list[bytes]:
+        """Implement KEYS. fakeredis would list the oldest key first."""
+        return in_hash_order(program().service.host, super().keys(pattern))
+
+    def scan(self, *arguments: Any) -> list[Any]:
+        """Implement SCAN. fakeredis would sort the keys."""
+        cursor, keys = super().scan(*arguments)
+        return [cursor, in_hash_order(program().service.host, keys)]
+
+    def client_setname(self, name: bytes) -> Any:
+        """Implement CLIENT SETNAME, which clients send on connecting. fakeredis would accept any name."""
+        if re.search(b"[^!-~]", name):
+            raise _helpers.SimpleError(
+                "ERR Client names cannot contain spaces, newlines or special characters."
+            )
+        return super().client_setname(name)
+
+    def script_load(self, *arguments: bytes) -> Any:
+        """Implement SCRIPT LOAD. fakeredis would not compile the script."""
+        try:
+            for script in filterfalse(_scripting.is_compiled, arguments):  # EVAL rejects those
+                self._get_server_runtime(self._server).compile(script)
+        except _scripting.LUA_MODULE.LuaError as error:
+            raise _helpers.SimpleError(f"ERR Error compiling script (new function): {error}") from None
+        return super().script_load(*arguments)
+
+    def _convert_lua_result(self, result: Any, nested: bool = True) -> Any:
+        """Keep only the first value of `return false, reason`. fakeredis would reply with a list."""
+        return super()._convert_lua_result(result[0] if type(result) is tuple else result, nested)
 
     def _name_to_func(self, name: str) -> Any:
         """Return the implementation of a command, or refuse it."""
@@ -248,7 +301,9 @@ class _Connection(_socket.AsyncFakeSocket):  # type: ignore[misc, name-defined]
         aggregate = b"~" if self._command in ("smembers", "sinter", "sunion", "sdiff") else b"*"
         if (self._pubsub or "subscribe" in self._command) and isinstance(reply, list) and reply[0] in _PUSHED:
             aggregate = b">"
-        self.transport.write(_encoded(reply, self._client_info.protocol_version, aggregate))
+        protocol = self._client_info.protocol_version
+        is_null_array = reply is None and protocol == 2 and self._command in ("exec", "blpop", "brpop")
+        self.transport.write(b"*-1\r\n" if is_null_array else _encoded(reply, protocol, aggregate))
 
 
 class _RespProtocol(asyncio.Protocol):

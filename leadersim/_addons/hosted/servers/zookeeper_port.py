@@ -1,15 +1,18 @@
 """Serves the ZooKeeper client wire protocol on port 2181, on top of `protocols.zookeeper`.
 
 The ensemble elects its leader, fails over and replicates exactly as that protocol does. Packets follow
-zookeeper.jute. ACLs, multi-operation transactions, quotas and the timestamps in a Stat are not supported.
+zookeeper.jute. ACLs, multi-operation transactions and quotas are not supported. `validation/servers` compares
+its answers with those of ZooKeeper 3.8.
 """
 
+import re
 import struct
 from collections.abc import Callable
 from io import BytesIO
 from typing import Any
 
 from leadersim._addons.hosted.origins import PROPOSALS
+from leadersim._addons.hosted.servers.hash_order import in_hash_order
 from leadersim._addons.hosted.servers.locks import refuse_ambiguous_lock
 from leadersim._addons.hosted.servers.refusal import refuse
 from leadersim._addons.hosted.stdlib import patches
@@ -31,7 +34,7 @@ from protocols.zookeeper.messages import (
 from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
-from protocols.zookeeper.tree import Outcome
+from protocols.zookeeper.tree import Outcome, parent_of
 
 PORT = "2181"
 # The operation codes of `ZooDefs.OpCode`. A name that ends in 2 also returns a Stat.
@@ -50,12 +53,17 @@ SET_WATCHES = 101
 CLOSE_SESSION = -11
 ERRORS = {
     "": 0, "no_node": -101, "bad_version": -103, "no_children_for_ephemerals": -108, "node_exists": -110,
-    "not_empty": -111, "session_expired": -112,
+    "not_empty": -111, "session_expired": -112, "bad_arguments": -8, "invalid_acl": -114,
 }  # fmt: skip
 EVENTS = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 WRITES = ("create", "delete", "set_data")
 EPHEMERAL = 1
 SEQUENTIAL = 2
+MAX_PACKET_BYTES = 0xFFFFF  # jute.maxbuffer
+RESERVED = "/zookeeper"
+"""The server's own znode. Clients find it among the children of the root, but cannot use it here."""
+_VALID_PATH = re.compile(r"/|(/(?!\.\.?(/|\Z))[^/\0-\x1f\x7f-\x9f\ud800-\uf8ff\ufff0-\U0010ffff]+)+")
+"""The rules of `PathUtils.validatePath`."""
 
 
 class Reader(BytesIO):
@@ -66,17 +74,23 @@ class Reader(BytesIO):
         values = struct.unpack(f"!{form}", self.read(struct.calcsize(f"!{form}")))
         return values if len(values) > 1 else values[0]
 
-    def buffer(self) -> bytes:
-        """Return the next length-prefixed byte string."""
-        return self.read(max(0, self.take("i")))
+    def buffer(self) -> bytes | None:
+        """Return the next length-prefixed byte string, which may be null."""
+        size = self.take("i")
+        return None if size < 0 else self.read(size)
 
     def path(self) -> str:
-        """Return the next path in the model's form, in which the root is the empty string."""
-        return self.buffer().decode().rstrip("/")
+        """Return the next path, as the client wrote it."""
+        return (self.buffer() or b"").decode()
 
     def paths(self) -> tuple[str, ...]:
-        """Return the next list of paths."""
-        return tuple(self.path() for _ in range(self.take("i")))
+        """Return the next list of paths, in the model's form."""
+        return tuple(_to_model(self.path()) for _ in range(self.take("i")))
+
+
+def _to_model(path: str) -> str:
+    """Return a path in the model's form, in which the root is the empty string."""
+    return "" if path == "/" else path
 
 
 def text(value: str | bytes | None) -> bytes:
@@ -90,7 +104,7 @@ def text(value: str | bytes | None) -> bytes:
 class WireClient:
     """One client connection. It translates between the wire protocol and the model's messages."""
 
-    def __init__(self, real: Connection, peer: QuorumPeer) -> None:
+    def __init__(self, real: Connection, peer: WirePeer) -> None:
         self.real = real
         self._peer = peer
         self.peer = real.peer  # the client's node, as in a `Connection`
@@ -111,6 +125,9 @@ class WireClient:
         packets = []
         while len(self._buffer) >= 4:
             end = 4 + int.from_bytes(self._buffer[:4], signed=True)
+            if not 0 <= end - 4 <= MAX_PACKET_BYTES:
+                self._peer.disconnect(self)
+                return []
             if len(self._buffer) < end:
                 break
             frame = self._buffer[4:end]
@@ -122,7 +139,7 @@ class WireClient:
         if not self._handshake_done:
             self._handshake_done = True
             _, seen, timeout, session = frame.take("iqiq")
-            password = int.from_bytes(frame.buffer(), "big")
+            password = int.from_bytes(frame.buffer() or b"", "big")
             return Connect(session, password, timeout * MS, seen)
         xid, kind = frame.take("ii")
         if kind == PING:
@@ -141,8 +158,29 @@ class WireClient:
         if operation is None:
             refuse("zookeeper", f"the operation with the code {kind}", "use single operations without ACLs")
         path = frame.path() if kind != CLOSE_SESSION else ""
-        self._pending[xid] = kind, path
-        return Call(xid, operation(path, frame))
+        if f"{path}/".startswith(f"{RESERVED}/"):
+            refuse("zookeeper", f"the znode {path}")
+        self._pending[xid] = kind, _to_model(path)
+        request = operation(_to_model(path), frame)
+        if error := self._check_path(path, request):
+            request = "error", error
+        return Call(xid, request)
+
+    def _check_path(self, path: str, request: tuple[Any, ...]) -> str:
+        """Return an error code for a malformed path, unless the request would fail to find it anyway."""
+        match request:
+            case _ if "\0" in path:
+                return "bad_arguments"
+            case "create", name, _, _, sequential:
+                if _VALID_PATH.fullmatch(f"{name}0" if sequential else path):
+                    return ""
+                has_parent = _to_model(parent_of(path)) in self._peer.history.tree.nodes
+                return "bad_arguments" if has_parent else "no_node"
+            case "set_data", *_ if not _VALID_PATH.fullmatch(path):
+                return "bad_arguments"
+            case "delete", *_ if path == "/" or "/" not in path:
+                return "bad_arguments"
+        return ""
 
     # To the client ------------------------------------------------------------------------------
 
@@ -161,7 +199,7 @@ class WireClient:
                 kind, request_path = self._pending.pop(packet.xid)
                 error = ERRORS[packet.error]
                 body = b""
-                if kind == EXISTS and packet.value is None:
+                if kind == EXISTS and not error and packet.value is None:
                     error = ERRORS["no_node"]
                 elif not error:
                     body = self._body(kind, request_path, packet.value)
@@ -178,7 +216,7 @@ class WireClient:
         elif kind == GET_DATA:
             body = text(value[0])
         elif kind in (GET_CHILDREN, GET_CHILDREN2):
-            names = [text(child.rpartition("/")[2]) for child in value]
+            names = [text(name) for name in self._list_children(path)]
             body = struct.pack("!i", len(names)) + b"".join(names)
         elif kind == SYNC:
             body = text(path or "/")
@@ -186,20 +224,31 @@ class WireClient:
             body += self._stat(path)
         return body
 
+    def _list_children(self, path: str) -> list[str]:
+        """Return the names of a znode's children, in no particular order."""
+        children = [*self._peer.history.tree.children[path], *([] if path else [RESERVED])]
+        return in_hash_order(self._peer.host, [child.rpartition("/")[2] for child in children])
+
     def _stat(self, path: str) -> bytes:
-        tree = self._peer.history.tree
-        node = tree.nodes[path]
-        children = len(tree.children[path])
-        size = len(node.data or b"")
-        numbers = node.version, node.created_children, 0, node.owner, size, children, node.pzxid
-        return struct.pack("!qqqqiiiqiiq", node.czxid, node.mzxid, 0, 0, *numbers)
+        node = self._peer.history.tree.nodes[path]
+        children = len(self._list_children(path))
+        deleted_children = node.created_children - children
+        cversion = node.created_children + deleted_children
+        times = node.ctime_ms, node.mtime_ms
+        numbers = node.version, cversion, 0, node.owner, len(node.data or b""), children, node.pzxid
+        return struct.pack("!qqqqiiiqiiq", node.czxid, node.mzxid, *times, *numbers)
 
 
 def _create(path: str, rest: Reader) -> tuple[Any, ...]:
     data = rest.buffer()
-    for _ in range(rest.take("i")):  # skip the ACL, which is not enforced
-        rest.take("i"), rest.buffer(), rest.buffer()
+    acl = [(rest.take("i"), rest.buffer(), rest.buffer()) for _ in range(rest.take("i"))]  # not enforced
     flags = rest.take("i")
+    if flags & ~(EPHEMERAL | SEQUENTIAL):
+        refuse("zookeeper", "container and TTL znodes")
+    if not acl:
+        return "error", "invalid_acl"
+    if flags & SEQUENTIAL:
+        path = path or "/"  # it is only the beginning of a path, so "/" is not the root
     return "create", path, data, bool(flags & EPHEMERAL), bool(flags & SEQUENTIAL)
 
 
@@ -241,6 +290,15 @@ class PortService(ClientService):
 class WirePeer(QuorumPeer):
     """A member of the ensemble that accepts real ZooKeeper clients."""
 
+    def read_wall_ms(self) -> int:
+        """Return the time for a new transaction, which clients find in a Stat."""
+        return self.host.wall() // MS
+
+    def disconnect(self, client: Any) -> None:
+        """Close a client's connection. Its session stays."""
+        self.connections.close(client.real)
+        self.service.on_closed(client)
+
     def _on_packet(self, connection: Connection, packet: Any) -> None:
         if connection.service != PORT:
             super()._on_packet(connection, packet)
@@ -250,11 +308,11 @@ class WirePeer(QuorumPeer):
         client = connection.owner
         patches.last_sender = packet.line
         if packet.data == b"srvr":  # the only four-letter command enabled by default
-            connection.send(Data(b"Zookeeper version: 3.8.4-0, built on 2024-02-12\nMode: follower\n"))
+            mode = b"leader" if self.leading else b"follower"
+            connection.send(Data(b"Zookeeper version: 3.8.4-0, built on 2024-02-12\nMode: %s\n" % mode))
             self.connections.close(connection)
         elif not self.serving:
-            self.connections.close(connection)
-            self.service.on_closed(client)
+            self.disconnect(client)
         else:
             for request in client.packets(packet.data):
                 if type(request) is Call and request.operation[0] in WRITES:

@@ -14,9 +14,14 @@ from tests.addons.hosted.support import lock_scenario
 def ask_zookeeper() -> None:
     """aiozk asks each server for its version, until that closes the connection."""
     time.sleep(5)  # until they have a leader
-    with socket.create_connection(("zookeeper", 2181)) as connection:
-        connection.sendall(b"srvr")
-        assert connection.makefile().read().startswith("Zookeeper version: 3.8.")
+    modes = []
+    for server in ("s1", "s2", "s3"):
+        with socket.create_connection((server, 2181)) as connection:
+            connection.sendall(b"srvr")
+            version, mode = connection.makefile().read().splitlines()
+        assert version.startswith("Zookeeper version: 3.8.")
+        modes.append(mode)
+    assert sorted(modes) == ["Mode: follower", "Mode: follower", "Mode: leader"]
 
 
 def main() -> None:
