@@ -42,6 +42,8 @@ PAIRS_MAX = 16
 """With how many further seeds a setting is compared, to see by how much it reduces the harm."""
 SAVING_MIN = 0.2
 """The fraction of the downtime that a setting must save to be advised."""
+IMPROVEMENT_MIN = 0.05
+"""The fraction of the harm below which a saving is not worth naming, however certain it is."""
 CLEAN_RUNS_MIN = 12
 """How many runs it takes, at least, to advise a setting against a breach of safety."""
 STRETCHED_FAILURES = 4
@@ -333,8 +335,8 @@ class _Search:
             return trial
         verdict = Verdict.UNCONFIRMED if saved > 0 else Verdict.NO_HELP
         if saved > stdtrit(len(gains) - 1, 0.99) * stdev(gains) / len(gains) ** 0.5:
-            verdict = Verdict.IMPROVEMENT
             usual = min(present.mean("harm"), fmean(before.harm for before, _ in pairs))
+            verdict = Verdict.IMPROVEMENT if saved >= IMPROVEMENT_MIN * usual else Verdict.NO_HELP
             if self._is_outage and saved >= SAVING_MIN * usual:
                 verdict = Verdict.CURE if self._prevents_outage(trial) else Verdict.SHORTENS
         return replace(trial, verdict=verdict, saved=saved)
