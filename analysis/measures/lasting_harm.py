@@ -19,7 +19,7 @@ from analysis.measures.untested_phases import find_untested_phases
 from protocols.api import SECOND
 
 _COLUMNS = (
-    "yearly_downtime", "yearly_split_brain", "yearly_exposure", "year_gap",
+    "yearly_downtime", "yearly_split_brain", "yearly_exposure", "year_gap", "misses_leader",
     "quiet_time", "quiet_downtime", "quiet_split_brain", "watch_length", "may_fail_by_chance",
 )  # fmt: skip
 

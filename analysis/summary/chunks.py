@@ -115,9 +115,7 @@ class ChunkedTables:
     """
 
     def __init__(self, chunks: Iterable[Chunk] = ()) -> None:
-        self.chunks: list[Chunk] = []
-        for chunk in chunks:
-            self.add(chunk)
+        self.chunks = list(chunks)
 
     def add(self, chunk: Chunk) -> None:
         """Add runs. Even if Ctrl-C interrupts this, either all their rows are added or none."""
