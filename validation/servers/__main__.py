@@ -28,7 +28,8 @@ HOST = "127.0.0.1"
 def program(name: str) -> str:
     """Return the real path of a program. Debian keeps those of PostgreSQL outside PATH."""
     found = shutil.which(name) or max(Path("/usr/lib/postgresql").glob(f"*/bin/{name}"), default=None)
-    return os.path.realpath(found or sys.exit(f"{name} is not installed\n\n{__doc__}"))
+    real = Path(found or sys.exit(f"{name} is not installed\n\n{__doc__}")).resolve()
+    return str(real if real.name == name else found)  # Debian's Redis acts by the name of its link
 
 
 def free_port() -> int:
