@@ -108,7 +108,7 @@ class Diagram:
         self._rows = [_Row(0, "", "all nodes start")]
         self._number = 0
         self._actions: dict[int, str] = {}  # by the number of the step
-        self._last_fired: dict[tuple[NodeId, str], _Row] = {}
+        self._fired: set[tuple[NodeId, str]] = set()
         self._firings: Counter[tuple[int, NodeId, str]] = Counter()  # by step and timer
         # The last message of each link since anything changed. After a change, it may mean something else.
         self._last_text: dict[tuple[NodeId, NodeId], str] = {}
@@ -239,9 +239,9 @@ class Diagram:
         text = f"timer '{name}' fires at {when}"
         if firings > 1 and self._actions.get(self._number) == "repeat" and not self._verbose:
             text = f"timer '{name}' fires {firings:,} times, until {when}"
-        is_repeat = (node, name) in self._last_fired
+        is_repeat = (node, name) in self._fired
         self._rows.append(_Row(self._number, node, text, is_timer=True, is_repeat=is_repeat))
-        self._last_fired[node, name] = self._rows[-1]
+        self._fired.add((node, name))
 
     def show_causes(self, is_stuck: bool) -> None:
         """Keep what may have caused the violation, which is one of liveness if `is_stuck`.
@@ -249,8 +249,6 @@ class Diagram:
         That is the event that elected each leader, and the last messages of the leaders or the stuck nodes.
         """
         world = self._execution.world
-        if is_stuck:
-            self._show_stopped_timers()
         for node in world.processes if is_stuck else world.leading:
             rows = [row for row in self._rows if row.node == node]
             changes = [row for row in rows if row.changes_leader]
@@ -287,14 +285,6 @@ class Diagram:
                     break
                 lost += 1
         return f"its last {lost:,} messages do not arrive" if lost > 1 else "it does not arrive"
-
-    def _show_stopped_timers(self) -> None:
-        """Show the last firing of each timer that is no longer set. It may be why the nodes are stuck."""
-        for (node, name), row in self._last_fired.items():
-            machine = self._execution.machines[node]
-            if row.is_idle and name in machine.timers and name not in machine.due:
-                row.effects.append("it never fires again")
-                row.is_kept = True
 
     def _on_requested(self, node: NodeId, request: Request) -> None:
         command = " ".join(map(str, request.command))

@@ -2,6 +2,7 @@
 
 from dataclasses import replace
 from typing import Any
+from unittest.mock import patch
 
 import pytest
 
@@ -11,6 +12,8 @@ from leadersim._fuzz.families import FuzzTarget
 from leadersim._fuzz.passed import describe_pass
 from leadersim._fuzz.search import FuzzStats
 from leadersim.protocol import SECOND
+from protocols.raft import make_spec
+from protocols.raft.server import Raft
 from sim.run import simulate
 
 RAFT, LEASE = "leadersim.examples.raft:SPEC", "leadersim.examples.lease:SPEC"
@@ -92,3 +95,21 @@ def test_an_abridged_recovery_keeps_what_a_stuck_node_last_sent() -> None:
     diagram = draw("IMMORTAL", *granted, *faults, {"do": "recover"})
 
     assert "s1 sends 'denied' to n2" in diagram.partition("more events")[2]
+
+
+def test_a_diagram_does_not_blame_a_timer_that_has_done_its_work() -> None:
+    """The timer fires once, as it should. The cluster is stuck because no restarted node campaigns."""
+
+    class Passive(Raft):
+        def start(self) -> None:
+            self.host.timer("once", lambda: None).set(SECOND)
+            if self.current_term == 0:
+                super().start()
+
+    restart = [{"node": node, "do": action} for node in ("n1", "n2", "n3") for action in ("crash", "restart")]
+    steps = [{"do": "recover"}, *restart, {"do": "recover"}]
+    with patch("protocols.registry.get", return_value=make_spec("passive", process=Passive)):
+        replay = leadersim.replay({"protocol": {"name": "raft", "nodes": 3}, "steps": steps})
+
+    assert replay.status == "fail"
+    assert "fires again" not in str(replay)
