@@ -5,6 +5,7 @@ import re
 from base64 import b64decode
 from dataclasses import replace
 from html import unescape
+from io import BytesIO
 from pathlib import Path
 
 import pytest
@@ -198,13 +199,23 @@ def test_an_election_that_begins_split_brain_before_any_outage_is_shown() -> Non
 
 def test_only_a_picture_that_lacks_glyphs_warns_of_them(recwarn: pytest.WarningsRecorder) -> None:
     """A browser sets the text of an SVG in its own fonts, whereas a PNG has those of matplotlib."""
-    faults = [{"at": "1s", "crash": "leader", "description": "停止 हिन्दी"}]
+    faults = [{"at": "1s", "crash": "leader", "description": "停止 हिन्दी \N{TANGUT COMPONENT-001}"}]
     found = run(crashing_leaders("2s") | {"faults": faults})
 
     report(found)
     assert [str(warning.message) for warning in recwarn] == []
-    with pytest.warns(UserWarning, match="Glyph|natively"):
-        plots.render(lambda: plots.failover_phases(found), "png")
+    plots.render(lambda: plots.failover_phases(found), "png")
+    assert ["no installed font" in str(warning.message) for warning in recwarn] == [True]
+
+
+def test_a_picture_takes_a_glyph_from_another_installed_font(recwarn: pytest.WarningsRecorder) -> None:
+    """Of the fonts that come with matplotlib, STIX has this letter, and the default font does not."""
+    faults = [{"at": "1s", "crash": "leader", "description": "\N{SCRIPT SMALL G}"}]
+    ax = plots.lanes(run(crashing_leaders("2s") | {"faults": faults}))
+    ax.figure.savefig(BytesIO())  # as a notebook does
+
+    assert [str(warning.message) for warning in recwarn] == []
+    assert not any("Last Resort" in family for family in ax.get_yticklabels()[0].get_fontfamily())
 
 
 def test_a_saved_result_shows_the_same_messages(tmp_path: Path) -> None:
