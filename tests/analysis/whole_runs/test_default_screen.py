@@ -114,7 +114,14 @@ def test_a_minor_problem_is_named_for_the_rows_that_fail_too() -> None:
     sweep = leadersim.sweep(scenario, vary={"timeout": ["5s", "15s"]}, seeds=1, jobs=1)
 
     assert sweep.configurations["verdict"].tolist() == ["pass", "fail"]
-    assert "The runs of every configuration had late jobs" in read_words(sweep)
+    assert "Every configuration had late jobs" in read_words(sweep)
+
+
+def test_an_expectation_that_every_row_misses_is_stated_plainly() -> None:
+    scenario = make_scenario("raft", "2s", {"at": "1s", "crash": "leader"}, expect={"election_time": "< 1ms"})
+    sweep = leadersim.sweep(scenario, vary={"nodes": [3, 5]}, seeds=1, jobs=1)
+
+    assert "FAILED No configuration met the expectation for election_time." in read_words(sweep)
 
 
 def test_nodes_that_take_a_lock_in_quick_turns_do_not_seem_to_lead_at_once() -> None:
