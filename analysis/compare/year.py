@@ -17,7 +17,7 @@ from analysis.confidence import bound_share
 from analysis.formatting import format_value
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
-from analysis.render import LABELS, Alarming, Block, Column, Finding, Paragraph, Section, Table
+from analysis.render import Alarming, Block, Column, Finding, Paragraph, Section, Table, format_verdict
 from analysis.summary.figures import availability_title
 from analysis.summary.summary import Summary
 from analysis.summary.varied import flatten_settings
@@ -216,7 +216,7 @@ def _tabulate(years: Sequence[Year], availability: str, verbose: bool) -> Table:
     if any(year.verdict != "pass" for year in years):
         columns.append(Column("verdict", "number"))
         for row, year in zip(rows, years, strict=True):
-            row.append("ok" if year.verdict == "pass" else LABELS[year.verdict])
+            row.append(format_verdict(year.verdict))
     short_title = fill(availability.replace("availability", "avail."), 7)
     columns += [
         Column("downtime", "number"),

@@ -9,7 +9,7 @@ from analysis.render.blocks import Alarming, Block, Code, Column, Lanes, Paragra
 from analysis.render.catalogue import Severity
 from analysis.render.displayable import Displayable
 from analysis.render.finding import Finding, by_severity
-from analysis.render.model import LABELS, Answer, Conclusion, NextStep
+from analysis.render.model import LABELS, Answer, Conclusion, NextStep, format_verdict
 
 __all__ = [
     "LABELS",
@@ -29,4 +29,5 @@ __all__ = [
     "Severity",
     "Table",
     "by_severity",
+    "format_verdict",
 ]

@@ -23,6 +23,8 @@ if TYPE_CHECKING:
 
 _HERE = Path(__file__).parent
 _OPTION = re.compile(r"(?<![\w-])--?[a-z][a-z-]*")
+_LONG_WORD = re.compile(r"\S{25}")
+"""A table breaks a word only in a cell that has such a one. It would otherwise squeeze every column."""
 FITTED = """
 if (frameElement) {
   const fit = () => {
@@ -73,6 +75,7 @@ def _body(answer: Answer, level: int, lanes: Callable[[Lanes], str]) -> str:
         words=_render_words,
         sentences=_render_sentences,
         kind=lambda block: type(block).__name__,
+        has_long_word=_LONG_WORD.search,
         base64=lambda data: b64encode(data).decode(),
     )
 

@@ -226,6 +226,41 @@ def test_a_phone_shows_a_legible_table_in_place_of_the_plot(browser: Any, compar
     assert opened.complaints == []
 
 
+def test_a_long_word_wraps_in_the_tables_of_a_phone(browser: Any, tmp_path: Path) -> None:
+    word = "0123456789" * 6
+    crash = {"at": "1s", "crash": "leader", "description": word}
+    sweeps = [Sweep([summary_of(lambda seed: failover((100 + seed) * MS), 100)]) for _ in range(2)]
+    sources = (
+        run({"duration": "2s", "protocol": "raft", "faults": [crash]}),
+        combine(sweeps, [Path("main"), Path(word)]),
+    )
+    for source in sources:
+        (tmp_path / "long.html").write_text(report(source))
+        page = Page(browser, (tmp_path / "long.html").as_uri(), viewport={"width": 390, "height": 844}).page
+        tables = page.locator("table:visible:not(.sr-only *)")
+
+        assert tables.filter(has_text=word).count() > 0
+        assert max(table.bounding_box()["width"] for table in tables.all()) <= 390 - 2 * 12
+
+
+def test_failed_is_red_in_the_tables_of_a_run_and_of_a_comparison(browser: Any, tmp_path: Path) -> None:
+    expect = {"election_time": "< 1ms", "leader_changes": ">= 1"}
+    crash = {"duration": "2s", "protocol": "raft", "faults": [{"at": "1s", "crash": "leader"}]}
+    scenarios = [crash | {"expect": expect}, crash]
+    for source in (
+        run(scenarios[0]),
+        combine([gather([run(each)]) for each in scenarios], [Path("strict"), Path("lax")]),
+    ):
+        (tmp_path / "failed.html").write_text(report(source))
+        page = Page(browser, (tmp_path / "failed.html").as_uri(), viewport={"width": 390, "height": 844}).page
+        cells = page.locator(":is(th, td):visible").evaluate_all(
+            "all => all.map((cell) => [cell.textContent, getComputedStyle(cell).color])"
+        )
+        colors = dict(cells)
+
+        assert colors["FAILED"] != colors["ok"]
+
+
 # The browser draws and hits a clipped line only within the shape that its `clip-path` refers to.
 COUNT_UNCLIPPED = """diagram => {
   diagram.scrollIntoView({ block: 'center' });
@@ -276,15 +311,15 @@ def preview_print(page: Any) -> None:
     page.emulate_media(media="print")
 
 
-def test_a_printed_comparison_has_its_numbers_and_legible_labels(browser: Any, comparison: str) -> None:
+def test_a_printed_comparison_has_its_plot_and_one_table(browser: Any, comparison: str) -> None:
     page = Page(browser, comparison, viewport={"width": 1280, "height": 800}).page
     lanes = page.locator(".lanes > svg").first
     lanes.wait_for()
     preview_print(page)
 
-    assert page.locator("th:visible", has_text="downtime").count() > 0
+    assert page.locator("table:visible", has_text="median").count() == 1
     assert "--protocol lease" in page.locator("main").inner_text()
-    assert page.locator("img:visible").count() == 0
+    assert page.locator("img:visible").bounding_box()["width"] <= 680
     assert lanes.evaluate("svg => svg.getScreenCTM().a") == pytest.approx(1, abs=0.05)
 
     page.evaluate("dispatchEvent(new Event('afterprint'))")
