@@ -224,8 +224,8 @@
   harm: critical-sections-overlap
   notice: >-
     The lock expires while its holder is in the critical section, so a second node enters and edits the file several
-    times. The first node then saves its old copy over those edits. With fencing tokens, both nodes still enter, but
-    the first can no longer write, so leadersim does not count the overlap.
+    times. The first node then saves its old copy over those edits. With fencing tokens, both nodes still enter, so
+    the overlaps remain. But the store rejects the old copy, and no edit is lost.
   code: [leadersim/examples/lease.py]
 
 14-configuration:
@@ -279,5 +279,6 @@
   notice: >-
     A leader can pause after checking that it leads, so an external store needs fencing whichever protocol elects the
     leader. Raft's own log does not, but Raft stops serving in a partition. The lease keeps serving, but depends on
-    one database and has little margin for a slow clock. ZooKeeper steps down earlier, so it tolerates more drift.
+    one database and has little margin for a slow clock. ZooKeeper tolerates more drift, but has a brief split brain
+    in every run with a pause: its leader resumes work before it learns that its session has expired.
   code: [leadersim/examples/raft.py, leadersim/examples/zookeeper.py, leadersim/examples/lease.py]

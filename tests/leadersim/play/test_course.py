@@ -13,7 +13,7 @@ from analysis.render.lanes import build_drawing
 from leadersim import run, sweep
 from leadersim._cli import status
 from leadersim._play.course import lessons, menu
-from leadersim._play.playground import FREE_PLAY, Playground, open_source
+from leadersim._play.playground import COMPARED_SEEDS, FREE_PLAY, Playground, open_source
 from sim.errors import UserError
 from sim.scenario import find
 from sim.trace.records import Campaigned
@@ -310,6 +310,35 @@ def test_each_use_has_its_own_harm(student: Student, name: str, cured: str) -> N
     assert cured not in student.harms(name, fenced=True)
 
 
+FENCED = {
+    # What a lesson says about fencing: the metrics that it brings to zero, and those that stay above zero.
+    "10-fencing": (["stale_writes"], ["downtime"]),
+    "11-database-primary": (["lost_writes", "anomalies.updates_overwritten"], []),
+    "12-job-scheduler": (["anomalies.jobs_run_twice"], []),
+    "13-distributed-lock": (["stale_writes", "lost_writes"], ["anomalies.two_in_critical_section"]),
+    "14-configuration": (["anomalies.older_after_newer"], []),
+    "15-rate-limiter": (["anomalies.admitted_over_limit"], []),
+}
+
+
+def test_every_lesson_that_mentions_fencing_has_its_claim_tested() -> None:
+    mentioning = {path.stem for path, lesson in lessons().items() if "fencing" in lesson.notice.lower()}
+
+    assert mentioning == {*FENCED, "16-comparison"}  # see test_a_separate_store_needs_fencing
+
+
+@pytest.mark.parametrize("name", FENCED)
+def test_fencing_does_what_the_lesson_says(student: Student, name: str) -> None:
+    cured, remaining = FENCED[name]
+    unfenced, fenced = (student.metrics(name, fenced=each) for each in (False, True))
+
+    assert fenced["rejected_writes"] > 0
+    for metric in cured:
+        assert unfenced[metric] > fenced[metric] == 0
+    for metric in remaining:
+        assert fenced[metric] > 0
+
+
 def test_the_second_rate_limiter_admits_the_limit_again(student: Student) -> None:
     """The limit is five a second, and the first and last second of the split brain may be incomplete."""
     after = student.metrics("15-rate-limiter")
@@ -356,6 +385,14 @@ def test_a_separate_store_needs_fencing() -> None:
             "none": not in_need,
         },
     )
+
+
+@pytest.mark.slow
+def test_a_paused_zookeeper_leader_has_a_brief_split_brain_in_every_run() -> None:
+    scenario = open_source("16-comparison").scenario(cell("paused-leader", "zookeeper"))
+
+    for seed in range(COMPARED_SEEDS):
+        assert 0 < run(scenario, seed=seed).metrics["split_brain_time"] < 1
 
 
 def test_all_tabs_of_an_example_get_its_timeout() -> None:
