@@ -3,12 +3,16 @@
 A built-in example is given by its name. Any other scenario is given in full, as compressed YAML that
 includes the contents of its data files. A source therefore means the same on every machine, and never refers
 to a file there.
+
+The exception is a scenario that is too large for a link. Its source is only a hash, which has a meaning for
+the server that has read the file.
 """
 
 import zlib
 from base64 import urlsafe_b64decode, urlsafe_b64encode
 from contextlib import suppress
 from functools import cache
+from hashlib import sha256
 from pathlib import Path, PurePosixPath
 from urllib.parse import parse_qs
 
@@ -24,21 +28,31 @@ from sim.syntax.yaml_document import SIZE_MAX, to_yaml
 
 _PACKED = "yaml."
 """The start of a source that has a whole scenario. No example has a dot in its name."""
+_HASHED = "large."
+"""The start of a source that has only the hash of its scenario."""
 
 
-def write_source(scenario: Scenario) -> str:
-    """Return the source of a scenario. A file that only has the name of an example is given in full."""
+def write_source(scenario: Scenario) -> tuple[str, str]:
+    """Return the source of a scenario, and its text if the source is too small to hold it, or else "".
+
+    A file that only has the name of an example is given in full.
+    """
     _check_playable(scenario.protocol.name)
     values = scenario.as_dict()
     with suppress(UserError):
         if _load_example(scenario.name).as_dict() == values:
-            return scenario.name
+            return scenario.name, ""
     text = to_yaml(values | {"warm_up": write_warm_up(scenario)})
-    return _PACKED + urlsafe_b64encode(zlib.compress(text.encode(), 9)).decode().rstrip("=")
+    data = text.encode()
+    if len(data) >= SIZE_MAX:
+        return _HASHED + sha256(data).hexdigest()[:16], text
+    return _PACKED + urlsafe_b64encode(zlib.compress(data, 9)).decode().rstrip("="), ""
 
 
 def read_source(source: str, trusted: Trusted) -> Scenario:
     """Return the scenario of a source, or raise UserError."""
+    if source.startswith(_HASHED):
+        raise UserError("this scenario is too large for a link; open its YAML file with `leadersim play`")
     if not source.startswith(_PACKED):
         return _load_example(source)
     try:

@@ -11,7 +11,7 @@ import yaml
 import leadersim
 from leadersim._play.server import PlayServer
 from sim.scenario import find
-from tests.e2e.playing import PlayOneTab, serving
+from tests.e2e.playing import Play, PlayOneTab, serving
 
 pytestmark = [pytest.mark.slow, pytest.mark.browser]
 PHONE = {"width": 390, "height": 700}
@@ -85,7 +85,7 @@ def test_an_invalid_timeout_is_explained_in_view_and_undone(opened: PlayOneTab) 
     page, digest = opened.page, opened.shown()
     minimum = page.get_by_label("election timeout minimum")
     minimum.evaluate("input => input.scrollIntoView({block: 'end'})")
-    minimum.fill("1000")
+    minimum.fill("10000")
     minimum.press("Enter")
     box = page.get_by_role("alert").bounding_box()
     assert 0 <= box["y"] <= PHONE["height"] - box["height"]
@@ -95,6 +95,28 @@ def test_an_invalid_timeout_is_explained_in_view_and_undone(opened: PlayOneTab) 
 
     assert opened.shown() == digest
     assert minimum.input_value() == "150"
+
+
+def test_a_reload_after_an_invalid_timeout_shows_the_last_valid_run(opened: PlayOneTab) -> None:
+    page, digest = opened.page, opened.shown()
+    page.get_by_role("button", name="Another seed").click()
+    digest = opened.shown(digest)
+    page.get_by_label("heartbeat interval").fill("900")
+    page.get_by_label("heartbeat interval").press("Enter")
+    page.get_by_role("alert").wait_for()
+    page.wait_for_timeout(300)  # the address follows with a delay
+    page.reload()
+
+    assert opened.shown() == digest
+
+
+def test_one_end_of_a_range_follows_the_other(opened: PlayOneTab) -> None:
+    page, digest = opened.page, opened.shown()
+    page.get_by_label("election timeout minimum").fill("1000")
+    page.get_by_label("election timeout minimum").press("Enter")
+    opened.shown(digest)
+
+    assert page.get_by_label("election timeout maximum").input_value() == "2000"
 
 
 def test_a_shorter_ttl_scales_the_other_timeouts_and_appears_on_its_tab(opened: PlayOneTab) -> None:
@@ -126,6 +148,56 @@ def test_a_crash_that_lasts_to_the_end_is_dragged_as_one_step(opened: PlayOneTab
     page.get_by_role("button", name="Undo").click()
 
     opened.until(lambda: float(fault.get_attribute("aria-valuenow")) == start_s)
+
+
+def test_a_fault_keeps_its_length_at_the_right_edge_and_back(browser: Any, server: PlayServer) -> None:
+    opened = PlayOneTab(browser, server, "seed=1&crash=leader@2:3", reduced_motion="reduce")
+    fault, digest = opened.page.locator(".stage").get_by_role("slider"), opened.shown()
+    for x in (1, 0.2):
+        lanes = opened.page.locator(".stage .lanes > svg").bounding_box()
+        frame = fault.locator(".frame").bounding_box()
+        opened.drag(fault.locator(".frame"), x, (frame["y"] + 9 - lanes["y"]) / lanes["height"])
+        digest = opened.shown(digest)
+
+    assert float(fault.get_attribute("aria-valuenow")) < 3
+    assert fault.get_attribute("aria-label").endswith("for 3.0 s")
+
+
+@pytest.mark.parametrize("clock", ["", "&drift=leader@7.9:4"], ids=["added", "just-before"])
+def test_overlapping_faults_are_both_named(browser: Any, server: PlayServer, clock: str) -> None:
+    opened = PlayOneTab(browser, server, f"seed=1&cut=leader,c1@8:4{clock}")
+    digest = opened.shown()
+    if not clock:
+        opened.page.get_by_role("button", name="Slow clock").click()
+        opened.shown(digest)
+    labels = " ".join(opened.page.locator(".stage .fault [role=slider] text").all_text_contents())
+
+    assert "link cut" in labels
+    assert "slow" in labels
+
+
+def test_a_tab_says_why_it_cannot_run_a_fault(browser: Any, server: PlayServer) -> None:
+    opened = Play(browser, server, "protocol=lease&seed=1&cut=leader,s1@2:3")
+
+    opened.page.locator(".protocols label").first.get_by_text("this protocol has no s1").wait_for()
+
+
+def test_a_link_may_name_a_tab_that_equals_the_own_protocol(browser: Any, server: PlayServer) -> None:
+    """The Raft of this example has both extensions already."""
+    opened = PlayOneTab(browser, server, "scenario=crashed-leader&protocol=check-quorum")
+    opened.shown()
+    tabs = opened.page.locator(".protocols label", has_text="CheckQuorum")
+
+    assert tabs.count() == 1
+    assert tabs.locator("input").is_checked()
+
+
+def test_a_click_in_the_table_of_a_lesson_brings_its_run_into_view(browser: Any, server: PlayServer) -> None:
+    opened = PlayOneTab(browser, server, "scenario=16-comparison", viewport=PHONE)
+    opened.page.get_by_role("button", name="Measure them").click()
+    opened.page.locator(".comparison").get_by_role("button", name="Lease").first.click()
+
+    assert 0 < opened.page.locator(".player").bounding_box()["y"] < PHONE["height"] / 2
 
 
 def test_no_fault_is_offered_after_the_duration(browser: Any, server: PlayServer) -> None:

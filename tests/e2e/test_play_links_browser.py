@@ -84,6 +84,26 @@ def test_a_reload_reads_the_edited_file_and_each_link_keeps_its_run(
         opened.context.close()
 
 
+@pytest.mark.parametrize("scenario", ["", "scenario=04-lease"], ids=["served", "another"])
+def test_the_address_of_a_restarted_server_keeps_the_changes(browser: Any, scenario: str) -> None:
+    for server in serving(find("03-raft")[0]):
+        opened = PlayOneTab(browser, server)
+        page, digest = opened.page, opened.shown()
+        if scenario:
+            page.goto(f"{server.address}#{scenario}")
+            digest = opened.shown(digest)
+        page.get_by_role("button", name="Another seed").click()
+        digest = opened.shown(digest)
+        server.token = "another-token"
+        page.goto(f"{server.address}#token={server.token}")
+        page.wait_for_url("**/*seed=*")
+
+        assert opened.shown() == digest
+        page.get_by_role("button", name="Another seed").click()
+        opened.shown(digest)
+        assert page.locator(".alert").count() == 0
+
+
 def test_a_link_that_has_lost_its_last_fault_says_so(browser: Any, elsewhere: PlayServer) -> None:
     opened = PlayOneTab(browser, elsewhere, "scenario=03-raft&seed=1&crash=leader@2:3")
     opened.shown()

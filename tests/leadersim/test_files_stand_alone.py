@@ -109,7 +109,8 @@ def test_every_kind_of_file_works_after_it_is_moved(inputs, tmp_path, monkeypatc
     Path("fuzz.md").write_text(found.as_markdown())
     Path("result.md").write_text(result.as_markdown())
     Path("python.yaml").write_text(scenario.to_yaml())
-    playground = Playground(write_source(scenario), False)
+    source, _ = write_source(scenario)
+    playground = Playground(source, False)
     Path("play.yaml").write_text(playground.copy(playground.start()["setup"]))
     digests = {path: leadersim.run(path).digest for path in ["explain.yaml", checks[0]]}
     digests["python.yaml"] = digests["play.yaml"] = result.digest

@@ -3,7 +3,7 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { counted } from '../drawing';
 import { isSame } from './address';
 import { ask } from './engine';
-import type { ComparisonTable, Lesson, Start } from './setup';
+import type { ComparisonTable, Lesson, Setup, Start } from './setup';
 import { type State, act, change, notify, restart, visit } from './state';
 
 export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
@@ -125,6 +125,11 @@ export function Comparison({ state: { start, setup } }: { state: State }) {
     return () => { isShown = false; };
   }, [start]);
   const isBusy = seeds < start.compared_seeds;
+  const run = useRef<HTMLParagraphElement>(null);
+  const watch = (row: Setup) => {
+    change(row);
+    run.current!.scrollIntoView();
+  };
   const opened = start.rows.find((example) => example.setup.row === setup.row);
   return <>
     <table class="comparison" aria-busy={isBusy}>
@@ -138,13 +143,13 @@ export function Comparison({ state: { start, setup } }: { state: State }) {
           <tr><th scope="rowgroup" colSpan={table.columns.length + 1}>{example.title}</th></tr>
           {table.rows.filter((row) => row.setup.row === example.setup.row).map((row) => (
             <tr key={row.setup.protocol}>
-              <th scope="row"><button aria-pressed={isSame(row.setup, setup)} onClick={() => change(row.setup)}>{start.protocols[row.setup.protocol]}</button></th>
+              <th scope="row"><button aria-pressed={isSame(row.setup, setup)} onClick={() => watch(row.setup)}>{start.protocols[row.setup.protocol]}</button></th>
               {row.cells.map((text) => <td>{text}</td>)}
             </tr>
           ))}
         </tbody>
       ))}
     </table>
-    {opened && <p class="subject">This run starts from the example <b>{setup.row}:</b>{opened.description}</p>}
+    <p class="subject" ref={run}>{opened && <>This run starts from the example <b>{setup.row}:</b>{opened.description}</>}</p>
   </>;
 }

@@ -28,7 +28,8 @@ export function spansOf(view: RunView, of: Setup, setup: Setup, fault: FaultSetu
   // A fault that hit no node still needs a frame by which to move it, but must not claim an effect.
   const missed = index >= 0 && !hits.length && named.includes(-1);
   if (missed) what = `${fault.who?.includes('leader') ? 'no leader' : 'no target'}: not ${what}`;
-  return [{ what, missed, lanes, from, to: Math.min(to, view.end) }];
+  const brief = missed ? 'missed' : Object.values(TOOLS).find(({ past }) => past === what)?.brief;
+  return [{ what, brief, missed, lanes, from, to: Math.min(to, view.end) }];
 }
 
 export function EditableFault({ g, all, span, fault, view, selected }: { g: Layout; all: FaultSpan[]; span: FaultSpan; fault: FaultSetup; view: RunView; selected: boolean }) {
@@ -39,12 +40,8 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
   const names = [...span.lanes.map((lane) => view.nodes[lane]), ...clients];
   const description = `${names.join(', ')} ${span.what} from ${formatInstant(span.from, g.timeOfDay)} for ${length.toFixed(1)} s`;
   const hasTargets = fault.who !== null, alone = span.lanes.length === 1;
-  // A fault that lasts to the end of the scenario still does after it was moved. Any other keeps its length.
-  const lastsToEnd = fault.for !== null && start + fault.for > last - 0.001;
-  const moved = (to: number) => {
-    const at = +clamp(to, FIRST, last - (lastsToEnd ? SHORTEST : fault.for ?? SHORTEST)).toFixed(3);
-    return lastsToEnd ? { at, for: start + fault.for! - at } : { at };
-  };
+  // A fault keeps its length when it is moved, even if it then outlasts the scenario.
+  const moved = (to: number) => ({ at: clamp(to, FIRST, last - SHORTEST) });
   const ended = (to: number) => ({ at: start, for: clamp(to, SHORTEST, end - start) });
 
   const drag = (part: 'body' | 'start' | 'end') => (down: PointerEvent) => {

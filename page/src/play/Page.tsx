@@ -13,7 +13,7 @@ import { Tool } from './Tool';
 import { isSame } from './address';
 import { editor } from './editor';
 import { ask } from './engine';
-import { type Answer, type Outcome, type RunView, TOOLS, tone } from './setup';
+import { type Answer, type Outcome, type RunView, TOOLS, tabsOf, tone } from './setup';
 import { type State, addValid, change, inTurn, link, loadAnimation, newFault, notify, now, open, openExcerpt, set, trySeeds, undo } from './state';
 
 export function Page({ state }: { state: State }) {
@@ -74,7 +74,7 @@ function Run({ state }: { state: State }) {
         <button disabled={!!state.error} onClick={() => void trySeeds()}>Try 100 seeds</button>
         <button onClick={() => open(setup.seed + 1)}>Another seed</button>
         <Copy name="Copy YAML" text={() => ask('copy', start.source, now().setup)} />
-        <Copy name="Copy link" text={copyLink} />
+        {start.has_link ? <Copy name="Copy link" text={copyLink} /> : <button disabled>Too large for a link</button>}
         <span>{start.name}, seed {setup.seed}{of === setup && `, ${view.digest.slice(0, 8)}`}{lesson && ". A seed fixes the random choices of a run."}</span>
       </footer>
       <Messages state={state} at="footer" />
@@ -92,7 +92,7 @@ function magnify(excerpt: Excerpt) {
 function Subject({ state: { start, setup } }: { state: State }) {
   const isOutdated = start.source !== start.free_play && !isSame({ ...start.setup, faults: setup.faults }, start.setup);
   return <>
-    {(start.title || start.description) && <p class="subject">{start.title && <b>{start.title} </b>}<span class={isOutdated ? 'outdated' : ''}>{start.description}</span></p>}
+    {(start.title || start.description) && <p class="subject">{start.title && <b>{start.title} </b>}<span class={isOutdated ? 'hidden' : ''}>{start.description}</span></p>}
     {start.remarks.map((remark) => <p class="subject"><b>Note </b>{remark}</p>)}
   </>;
 }
@@ -106,11 +106,11 @@ function Protocols({ state: { start, setup, view, of, error, outcomes } }: { sta
   return (
     <fieldset class="protocols">
       <legend class="sr-only">Protocol</legend>
-      {Object.entries(start.protocols).map(([key, name]) => (
+      {tabsOf(start, setup).map(([key, name]) => (
         <label key={key}>
           <input type="radio" name="protocol" checked={key === setup.protocol} onChange={() => change({ protocol: key })} />
           <span class={findOutcome(key)?.of === setup ? '' : 'old'}>
-            {name}<i>{describeTimeout(start.timeouts[key], setup.timeouts[key])}</i>{!start.lesson && <OutcomeLabel of={findOutcome(key)?.outcome} />}
+            {name.replaceAll(' +', '\u00a0+')}<i>{describeTimeout(start.timeouts[key], setup.timeouts[key])}</i>{!start.lesson && <OutcomeLabel of={findOutcome(key)?.outcome} />}
           </span>
         </label>
       ))}
@@ -120,7 +120,8 @@ function Protocols({ state: { start, setup, view, of, error, outcomes } }: { sta
 
 /** The second line is there even if it is empty, so that the lanes do not shift when a finding appears. */
 function OutcomeLabel({ of }: { of?: Outcome | string }) {
-  if (!of || typeof of === 'string') return <><small title={of}>{of ? 'cannot run this' : '…'}</small><small /></>;
+  if (!of) return <><small>…</small><small /></>;
+  if (typeof of === 'string') return <><small>cannot run this:</small><small class="reason" title={of}>{of.split(/\.(?: |$)/)[0]}</small></>;
   // Only the file's own protocol is held to its conditions, and must not look worse than the others for that.
   const findings = of.findings.filter(({ code }) => !/^(expectation|precondition)/.test(code)), titles = findings.map(({ title }) => title);
   return <>

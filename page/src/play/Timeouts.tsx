@@ -18,6 +18,13 @@ export function describeTimeout([main]: Timeout[], changed: Changed = {}): strin
   return `${label} ${values.map((value) => +(value * scale).toPrecision(5)).join('–')}\u00a0${unit}`;
 }
 
+/** Return the values with one of them replaced. If one end of a range passes the other, that follows in proportion. */
+function replace(values: number[], end: number, value: number): number[] {
+  const replaced = values.map((old, i) => (i === end ? value : old));
+  const isCrossed = replaced[0] > replaced.at(-1)!;
+  return isCrossed ? values.map((old, i) => (i === end ? value : +(old * value / values[end]).toPrecision(3))) : replaced;
+}
+
 /** Set a timeout, or one end of its range. If the main timeout no longer suits the others, they are scaled with it, as `timeout:` does in a file. */
 async function edit(protocol: string, offered: Timeout[], edited: Timeout, end: number, value: number) {
   const { timeouts } = now().setup, read = ({ name, values }: Timeout) => timeouts[protocol]?.[name] ?? values;
@@ -25,7 +32,7 @@ async function edit(protocol: string, offered: Timeout[], edited: Timeout, end: 
     const changed: Changed = {};
     for (const timeout of offered) {
       let values = read(timeout);
-      if (timeout === edited) values = values.map((old, i) => (i === end ? value : old));
+      if (timeout === edited) values = replace(values, end, value);
       else if (timeout.seconds && factor !== 1) values = values.map((old) => +(old * factor).toPrecision(3));
       if (values.join() !== timeout.values.join()) changed[timeout.name] = values;
     }

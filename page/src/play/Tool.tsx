@@ -18,12 +18,13 @@ async function addToLeader(kind: string) {
   const { start: { lesson }, setup, view } = now(), end = deadline(view), length = usualLength(kind, view);
   if (lesson && isSame(setup, lesson.before) && lesson.after.faults[setup.faults.length]?.kind === kind) return act();
   // A further fault begins halfway through the last one, because the interesting failures need two at once.
-  const last = setup.faults.at(-1), preferred = last?.at == null ? end / 6 : last.at + (last.for ?? length) / 2;
+  // Near the end it is shortened. If it began earlier instead, it would cover the other.
+  const last = setup.faults.at(-1), preferred = last?.at == null ? end / 6 : last.at + Math.min(last.for ?? length, end - last.at) / 2;
   // If the two conflict, it follows another fault, or else comes before all.
   const ends = setup.faults.flatMap((fault) => (fault.at === null || fault.for === null ? [] : [fault.at + fault.for + GAP]));
-  const times = [Math.max(0, Math.min(preferred, end - length - GAP)), ...ends.reverse(), GAP].filter((at) => at < end);
+  const latest = end - Math.min(GAP, length), times = [preferred, ...ends.reverse(), GAP].filter((at) => at < latest);
   const lengths = [length, length / 3];
-  await addValid(lengths.flatMap((each) => times.map((at) => newFault(kind, at, Math.min(each, end - at), [leaderAt(view, at) < 0 ? runningAt(view, at) : 'leader']))));
+  await addValid(lengths.flatMap((each) => times.map((at) => newFault(kind, at, Math.min(each, latest - at), [leaderAt(view, at) < 0 ? runningAt(view, at) : 'leader']))));
 }
 
 export function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {

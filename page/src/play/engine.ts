@@ -14,13 +14,17 @@ export async function ask<Name extends keyof Calls>(call: Name, source: string, 
   return reply;
 }
 
-/** Call the local server. The access token arrives in the first URL and is kept in local storage. */
-function inProcess(): Ask {
+/** Move the server's access token from the address to local storage. Return whether the address had one. */
+export function takeToken(): boolean {
   const fragment = location.hash.slice(1), token = new URLSearchParams(fragment).get('token');
-  if (token) {
-    localStorage.setItem('token', token);
-    history.replaceState(history.state, '', '#' + fragment.split('&').filter((part) => !part.startsWith('token=')).join('&'));
-  }
+  if (!token) return false;
+  localStorage.setItem('token', token);
+  history.replaceState(history.state, '', '#' + fragment.split('&').filter((part) => !part.startsWith('token=')).join('&'));
+  return true;
+}
+
+/** Call the local server. */
+function inProcess(): Ask {
   return async (call, body) => {
     const answer = await fetch(call, { method: 'POST', headers: { 'X-Token': localStorage.getItem('token') ?? '' }, body }).catch(() => null);
     if (answer?.status === 403) throw Error('The server refused this page. Open the address that leadersim play printed, with its token.');

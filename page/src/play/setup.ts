@@ -10,7 +10,7 @@ export interface Timeout { name: string; doc: string; seconds: boolean; values: 
 export interface Start {
   /** The scenario that the page starts from, as a link has it. With a setup, it decides everything that the page shows. */
   source: string;
-  name: string; title: string; description: string; remarks: string[]; conditions: string[]; needs_trust: boolean; setup: Setup;
+  name: string; title: string; description: string; remarks: string[]; conditions: string[]; has_link: boolean; needs_trust: boolean; setup: Setup;
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
   compared_seeds: number;
   /** The examples under which a lesson compares the protocols. */
@@ -47,6 +47,12 @@ export interface Calls {
   copy: (setup: Setup) => string;
 }
 
+/** Return the key and the title of each tab. Two protocols with one title are the same, and a link may name either. */
+export function tabsOf({ protocols }: Start, { protocol }: Setup): [key: string, title: string][] {
+  const keyOf = (title: string) => [protocol, ...Object.keys(protocols)].find((key) => protocols[key] === title)!;
+  return [...new Set(Object.values(protocols))].map((title) => [keyOf(title), title]);
+}
+
 /** Return the CSS class for the most severe of some findings: red for harm, amber for a doubt or a warning. */
 export function tone(findings: { severity: Severity }[]): string {
   const has = (...severities: Severity[]) => findings.some(({ severity }) => severities.includes(severity));
@@ -54,11 +60,11 @@ export function tone(findings: { severity: Severity }[]): string {
   return has('inconclusive', 'warning') ? 'warning' : '';
 }
 
-/** The faults that the user can add: button label, label on a lane, initial duration in seconds, and icon path. A link is cut by a click on it, and has no button. */
-export const TOOLS: Record<string, { label: string; past: string; length: number; icon: string }> = {
+/** The faults that the user can add: button label, label on a lane and a shorter one, initial duration in seconds, and icon path. A link is cut by a click on it, and has no button. */
+export const TOOLS: Record<string, { label: string; past: string; brief?: string; length: number; icon: string }> = {
   partition: { label: 'Partition', past: 'partitioned', length: 15, icon: 'M1.5 8h4.5M10 8h4.5M6.5 4l3 8' },
   pause: { label: 'Pause', past: 'paused', length: 15, icon: 'M5.5 3.5v9M10.5 3.5v9' },
   crash: { label: 'Crash', past: 'crashed', length: 8, icon: 'M4 4l8 8M12 4l-8 8' },
-  drift: { label: 'Slow clock', past: 'slow clock', length: 25, icon: 'M8 2.5a5.5 5.5 0 1 0 .01 0M8 5v3.2l2 1.3' },
-  cut: { label: 'Cut', past: 'link cut', length: 15, icon: '' },
+  drift: { label: 'Slow clock', past: 'slow clock', brief: 'slow', length: 25, icon: 'M8 2.5a5.5 5.5 0 1 0 .01 0M8 5v3.2l2 1.3' },
+  cut: { label: 'Cut', past: 'link cut', brief: 'cut', length: 15, icon: '' },
 };

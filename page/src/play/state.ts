@@ -2,8 +2,8 @@
 import type { Cue } from '../cluster/Player';
 import type { Animation, CloseUp, Excerpt } from '../drawing';
 import { fromAddress, isSame, toAddress } from './address';
-import { ask } from './engine';
-import type { FaultSetup, Outcome, RunView, Setup, Start } from './setup';
+import { ask, takeToken } from './engine';
+import { type FaultSetup, type Outcome, type RunView, type Setup, type Start, tabsOf } from './setup';
 
 /** Where a message is shown: beside the controls that caused it. */
 export type Place = 'top' | 'faults' | 'timeouts' | 'footer';
@@ -48,13 +48,23 @@ const dismissNotice = () => set({ notice: null });
 // The address always describes the whole scenario, so it cannot tell a reload to read the user's file again.
 // The entry of the browser's history says that instead: it survives a reload, but is no part of a link.
 let isServed = false, addressTimer = 0;
+/** The address that the page has followed last, and the source that the server has last named as its own. */
+let followed = '', served = '';
 /** The start of the digest that the link has promised for a setup. */
 let promised: { of: Setup; digest: string } | null = null;
 
 export function begin(draw: () => void) {
   redraw = draw;
-  addEventListener('popstate', () => void followAddress(false));
+  addEventListener('popstate', () => void (takeToken() && !location.hash ? reconnect() : followAddress(false)));
+  takeToken();
   void followAddress(history.state?.isServed === true);
+}
+
+/** Carry on with a restarted server, whose address was pasted into this tab. The user's changes stay, unless it serves another scenario. */
+async function reconnect() {
+  history.replaceState(null, '', '#' + (state.setup ? toAddress(state.start.source, state.setup) : followed));
+  const start = await ask('start', '').catch(() => null);
+  await followAddress(start?.source !== served);
 }
 
 /** Open another lesson or example. */
@@ -63,9 +73,17 @@ export function visit(source: string) {
   location.hash = `scenario=${source}`;
 }
 
+/** While a setup cannot be run, the address has the one that is still drawn. A reload would otherwise show no controls to repair it with. */
 function writeAddress() {
   clearTimeout(addressTimer);
-  if (state.setup && !state.leaving) history.replaceState({ isServed }, '', '#' + toAddress(state.start.source, state.setup));
+  const { start, setup, view, of, error, leaving } = state;
+  if (setup && !leaving) history.replaceState({ isServed }, '', '#' + toAddress(start.source, error && view ? of : setup));
+}
+
+/** Browsers limit how often the address may change. */
+function writeAddressSoon() {
+  clearTimeout(addressTimer);
+  addressTimer = window.setTimeout(writeAddress, 100);
 }
 
 /** Return a link to the scenario on the screen. With the digest of its run, the page that opens it can tell if it gets another.
@@ -81,10 +99,12 @@ async function followAddress(rereads: boolean) {
   const hasMovedOn = () => address !== location.hash.slice(1);
   clearTimeout(settleTimer);
   clearTimeout(addressTimer);
+  followed = address;
   set({ late: true, leaving: true });
   try {
-    const isKnown = source === state.start?.source, start = isKnown ? state.start : await ask('start', rereads ? '' : source);
+    const isKnown = !rereads && source === state.start?.source, start = isKnown ? state.start : await ask('start', rereads ? '' : source);
     if (hasMovedOn()) return;
+    if (rereads || !source) served = start.source;
     const isEdited = rereads && source !== '' && source !== start.source;
     const setup = fromAddress(isEdited ? '' : address, start), digest = parts.get('digest');
     isServed = rereads || !source || history.state?.isServed === true || (isKnown && isServed);
@@ -153,9 +173,7 @@ function show(setup: Setup, place: Place) {
   // During a drag, an error would flicker, and a notice that goes would shift the lanes under the pointer.
   if (isPressed) addEventListener('pointerup', dismissNotice, { once: true });
   else set({ error: '', notice: null });
-  // Browsers limit how often the address may change.
-  clearTimeout(addressTimer);
-  addressTimer = window.setTimeout(writeAddress, 100);
+  writeAddressSoon();
   waiting = true;
   if (!busy) void rerun();
 }
@@ -258,6 +276,7 @@ async function rerun() {
     clearTimeout(slow);
   }
   busy = false;
+  writeAddressSoon();
   settleTimer = window.setTimeout(() => void settle(), 250);
 }
 
@@ -301,7 +320,7 @@ async function settle() {
     if (panel) void (again ? openExcerpt(again) : set({ panel: null }));
   }
   if (start.lesson) return; // its tabs show no outcomes
-  await Promise.all(Object.keys(start.protocols).map(async (protocol) => {
+  await Promise.all(tabsOf(start, setup).map(async ([protocol]) => {
     const outcome = await ask('glance', start.source, { ...setup, protocol }).catch((error: Error) => error.message);
     if (state.setup === setup) set({ outcomes: { ...state.outcomes, [protocol]: { of: setup, outcome } } });
   }));

@@ -72,6 +72,20 @@ def test_a_link_is_not_trusted_even_if_the_served_file_is(
             server.answer("start", source)
 
 
+@pytest.mark.slow
+def test_a_file_that_is_too_large_for_a_link_plays_without_one(tmp_path: Path) -> None:
+    file = tmp_path / "measured.yaml"
+    file.write_text(FILE + "network: {latency: {empirical: {file: delays.txt, unit: ms}}}\n")
+    (tmp_path / "delays.txt").write_text("".join(f"{10 + count / 10_000:.4f}\n" for count in range(150_000)))
+    with PlayServer(partial(Playground.read, file), "") as server:
+        served = server.answer("start", "")
+
+        assert not served["has_link"]
+        assert server.answer("draw", served["source"], served["setup"])["digest"] == run(file).digest
+    with pytest.raises(UserError, match="open its YAML file"):
+        open_source(served["source"]).start()
+
+
 def test_a_link_may_name_the_served_file_but_an_example_comes_first(tmp_path: Path) -> None:
     for name, faults in (("mine", 1), ("free-play", 0)):
         (tmp_path / f"{name}.yaml").write_text(FILE)

@@ -5,6 +5,7 @@ import multiprocessing
 import socket
 from collections.abc import Iterator
 from concurrent.futures import ThreadPoolExecutor
+from dataclasses import replace
 from http.client import HTTPConnection
 from pathlib import Path
 from threading import Thread
@@ -134,6 +135,45 @@ def test_patroni_is_refused_in_one_line() -> None:
         open_source("patroni-partition").start()
     with pytest.raises(UserError, match="too slow for play"):
         Playground.read(find(["patroni-partition"])[0]).start()
+
+
+def test_the_tabs_of_raft_differ_only_in_what_their_titles_say() -> None:
+    settings = ("protocol.election_timeout=1s..2s", "protocol.check_quorum=true")
+    ground = Playground.read(find("free-play")[0], settings)
+    page = ground.start()
+    tabs = {}
+    for key, title in page["protocols"].items():
+        protocol = ground.scenario(page["setup"] | {"protocol": key}).protocol
+        if protocol.name == "raft":
+            tabs[title] = protocol.parameters
+    plain = tabs["Raft"]
+
+    assert (plain.election_timeout, plain.pre_vote, plain.check_quorum) == (
+        (1000 * MS, 2000 * MS),
+        False,
+        False,
+    )
+    assert tabs == {
+        "Raft": plain,
+        "Raft + CheckQuorum": replace(plain, check_quorum=True),
+        "Raft + PreVote + CheckQuorum": replace(plain, pre_vote=True, check_quorum=True),
+    }
+
+
+def test_a_protocol_says_that_it_lacks_the_node_of_a_fault(ground: Playground) -> None:
+    setup = ground.start()["setup"] | {"faults": [NEW | {"kind": "cut", "who": ["leader", "s1"]}]}
+    ground.scenario(setup | {"protocol": "lease"})
+
+    with pytest.raises(UserError, match=r"^this protocol has no s1\. Remove"):
+        ground.scenario(setup)
+
+
+def test_an_unknown_end_of_a_link_is_reported_once(ground: Playground) -> None:
+    setup = ground.start()["setup"] | {"faults": [NEW | {"kind": "cut", "who": ["leader", "n9"]}]}
+
+    with pytest.raises(UserError) as error:
+        ground.scenario(setup)
+    assert str(error.value).count("n9") == 1
 
 
 def test_a_timeout_changes_only_its_own_protocol(ground: Playground) -> None:
