@@ -191,7 +191,8 @@ def _write_cell(sheet: Sheet, quantity: Quantity, row: _Row) -> Text:
     else:
         return text
     if is_problem:
-        text.set(color=ANOMALY if isinstance(cell, Alarming) else grey(INK), weight="bold")
+        is_red = isinstance(cell, Alarming) and metric != "verdict"  # here, red means an anomaly
+        text.set(color=ANOMALY if is_red else grey(INK), weight="bold")
     else:
         text.set(color=grey(SOFT))
     return text
