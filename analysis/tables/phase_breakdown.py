@@ -9,7 +9,7 @@ import pandas as pd
 from analysis.measures.columns import series, with_columns
 from analysis.measures.election_time import LeaderChange
 from analysis.measures.timeline import Interval, overlap_ns
-from analysis.result import Result
+from analysis.results.result import Result
 from analysis.tables.per_run import Source, run_columns, table
 from sim.trace.records import Crashed, FsyncCompleted, Message, Record, SaveStarted
 
@@ -59,7 +59,7 @@ def failover_phases(source: Source) -> pd.DataFrame:
         - `not_recovered` (boolean): whether the run ended before a new leader could serve clients.
 
     Raises:
-        TraceError: A file is missing, corrupt or from another version.
+        TraceError: A file is missing, corrupt or from a newer version.
 
     Example:
         >>> import leadersim
