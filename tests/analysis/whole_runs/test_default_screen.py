@@ -62,7 +62,7 @@ def test_the_verdict_of_a_comparison_names_the_problem_of_the_workload() -> None
 
     table = sweep._answer().figures[0]
 
-    assert "duplicate jobs" in read_words(sweep).partition("FAILED The")[2]
+    assert "duplicate jobs" in read_words(sweep).partition("FAILED Every")[2]
     assert isinstance(table, Table)
     importance = {column.title: column.importance for column in table.columns}
     assert importance["duplicate\njobs"] is None  # so no terminal leaves it out
