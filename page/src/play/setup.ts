@@ -47,7 +47,7 @@ export interface Calls {
   copy: (setup: Setup) => string;
 }
 
-/** Return the key and the title of each tab. Two protocols with one title are the same, and a link may name either. */
+/** Return the key and the title of each tab. Of two protocols with one title it has the first, unless a link names the other. */
 export function tabsOf({ protocols }: Start, { protocol }: Setup): [key: string, title: string][] {
   const keyOf = (title: string) => [protocol, ...Object.keys(protocols)].find((key) => protocols[key] === title)!;
   return [...new Set(Object.values(protocols))].map((title) => [keyOf(title), title]);

@@ -145,7 +145,7 @@ def test_the_tabs_of_raft_differ_only_in_what_their_titles_say() -> None:
     for key, title in page["protocols"].items():
         protocol = ground.scenario(page["setup"] | {"protocol": key}).protocol
         if protocol.name == "raft":
-            tabs[title] = protocol.parameters
+            tabs.setdefault(title, protocol.parameters)
     plain = tabs["Raft"]
 
     assert (plain.election_timeout, plain.pre_vote, plain.check_quorum) == (
@@ -158,6 +158,13 @@ def test_the_tabs_of_raft_differ_only_in_what_their_titles_say() -> None:
         "Raft + CheckQuorum": replace(plain, check_quorum=True),
         "Raft + PreVote + CheckQuorum": replace(plain, pre_vote=True, check_quorum=True),
     }
+
+
+def test_a_stored_link_to_the_tab_check_quorum_keeps_the_default_timeouts():
+    ground = Playground.read(find("free-play")[0], ["protocol.election_timeout=1s..2s"])
+    scenario = ground.scenario(ground.start()["setup"] | {"protocol": "check-quorum"})
+
+    assert scenario.protocol.parameters.election_timeout == (150 * MS, 300 * MS)
 
 
 def test_a_protocol_says_that_it_lacks_the_node_of_a_fault(ground: Playground) -> None:
