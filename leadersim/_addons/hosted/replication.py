@@ -48,6 +48,8 @@ class Replica:
             patches.abort(
                 f"`applied`: the value has the type {type(value).__name__}; pass a str, bytes or int"
             )
+        if value == index:  # such values could never differ
+            patches.abort("`applied`: the value equals its index; pass the write itself, as text")
         host = self._program.host
         if index != self._next_index:  # a snapshot, a replay, or an acknowledgement
             host.note("restored", index - 1, 0)

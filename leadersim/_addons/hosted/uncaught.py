@@ -24,10 +24,14 @@ from sim.errors import one_line
 from sim.trace.records import ProcessRaised
 
 MESSAGE_MAX = 500
+_SCRIPT_MISTAKES = ("Script attempted to access nonexistent global variable", "Error compiling script")
+"""What Redis answers to the NameError and the SyntaxError of a Lua script, whichever library raises it."""
 
 
 def is_fatal(error: BaseException) -> bool:
-    """Return whether an exception is a programming error: built in, and neither OSError nor an exit."""
+    """Return whether an exception is a programming error. Built-in ones are, except OSError and exits."""
+    if any(mistake in describe(error)[1] for mistake in _SCRIPT_MISTAKES):
+        return True
     deliberate = isinstance(error, OSError | SystemExit | KeyboardInterrupt)
     return type(error).__module__ == "builtins" and not deliberate
 

@@ -22,6 +22,7 @@ def main(script: str = "agree") -> None:
         "long": [(1, "new")] if is_restarted else [(index, "old") for index in range(1, 2500)],
         "silent": [],
         "object": [(1, object())],
+        "count": [(1, 1), (2, 2)],
         "zero": [(0, "a")],
     }
     for index, command in scripts[script]:

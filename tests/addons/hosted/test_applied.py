@@ -115,6 +115,11 @@ def test_a_call_that_could_blame_a_correct_program_is_refused(name: str, script:
         run_replicas(script, name=name)
 
 
+def test_a_count_in_place_of_the_write_is_refused():
+    with pytest.raises(UserError, match="equals its index"):
+        run_replicas("count")
+
+
 @pytest.mark.parametrize(("checked", "row"), [({"state_machine_safety"}, "Held"), (set(), "Not checked")])
 def test_a_pass_says_whether_writes_were_checked(checked: set[str], row: str) -> None:
     target = fuzz_target(f"{replicas.__name__}:SPEC", (), ())

@@ -7,6 +7,7 @@ from urllib.request import urlopen
 
 import pytest
 from kazoo.client import KazooClient
+from redis import Redis
 
 import leadersim
 from leadersim import leading, servers, service
@@ -43,6 +44,14 @@ def elect_by_lease(is_correct: bool = False) -> None:
         time.sleep(1)
 
 
+def evaluate(script: str = "") -> None:
+    leading(lambda: leadersim.node() == "n1")
+    if leadersim.node() == "n2":
+        Redis("redis").eval(script, 0)
+    time.sleep(3600)
+
+
+SCRIPT = service(evaluate, {"redis": servers.redis})
 FIRST_CHILD = service(elect_first_child, {"zookeeper": servers.zookeeper})
 LEASE = service(elect_by_lease, {"etcd": servers.etcd})
 
@@ -74,3 +83,13 @@ def test_sorted_children_of_a_path_with_a_slash_elect_one_leader() -> None:
 def test_a_lease_with_a_lower_case_ttl_expires_under_its_holder() -> None:
     assert count_leaders("LEASE", False, 1) > 1
     assert count_leaders("LEASE", True, 1) == 1
+
+
+@pytest.mark.parametrize(
+    ("script", "status"),
+    [("return tokn", "fail"), ("retrun 1", "fail"), ("return redis.error_reply('ERR taken')", "pass")],
+)
+def test_a_mistake_in_a_script_is_a_programming_error_but_its_own_error_reply_is_not(script, status):
+    protocol = {"name": f"{__name__}:SCRIPT", "script": script}
+
+    assert leadersim.run({"warm_up": "0s", "duration": "2s", "protocol": protocol}).status == status
