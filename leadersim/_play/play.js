@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 7045aa43bdd3eb9d893a87a9c064e90a97188ada9582990c2abf24a6448eac08
+/* built by `make -C page bundles` from sources with a hash of 041fd076e65ccdb6109dd1f5bf4df62823ea62824209b87babae59048f47694d
   With Preact:
   The MIT License (MIT)
   

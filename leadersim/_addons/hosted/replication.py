@@ -14,6 +14,8 @@ FIRST_GAP_S = 0.1
 SMALL_BURSTS = (1, 5)
 LARGE_BURST = 30
 """The numbers of values in a burst. Those of a large one are padded, so that they fill several batches."""
+INDEX_MAX = 1_000_000
+"""More writes than a run can make. A larger index is a value in the wrong place, and would never recur."""
 PADDING = "."
 
 
@@ -42,8 +44,8 @@ class Replica:
         """Pass a write to the invariant. Misuse ends the run, since libraries catch what a command raises."""
         if self._has_servers:  # etcd and ZooKeeper report their own logs to the same invariant
             patches.abort("`applied` is for peers that replicate a log, but this service has `servers`")
-        if type(index) is not int or index < 1:
-            patches.abort(f"`applied`: the index is {index!r}; count the applied writes from 1")
+        if type(index) is not int or not 1 <= index <= INDEX_MAX:
+            patches.abort(f"`applied`: the index is {index!r}; count the applied writes from 1 to {INDEX_MAX:,}")
         if type(value) not in (str, bytes, int):  # each copy has its own classes, whose objects all differ
             patches.abort(
                 f"`applied`: the value has the type {type(value).__name__}; pass a str, bytes or int"

@@ -24,8 +24,8 @@ from sim.errors import one_line
 from sim.trace.records import ProcessRaised
 
 MESSAGE_MAX = 500
-_SCRIPT_MISTAKES = ("Script attempted to access nonexistent global variable", "Error compiling script")
-"""What Redis answers to the NameError and the SyntaxError of a Lua script, whichever library raises it."""
+_SCRIPT_MISTAKES = ("access nonexistent global variable", "Error compiling script", "error loading code")
+"""What the simulated Redis answers to the NameError and the SyntaxError of a Lua script, whichever library raises it."""
 
 
 def is_fatal(error: BaseException) -> bool:

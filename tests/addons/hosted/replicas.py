@@ -23,6 +23,7 @@ def main(script: str = "agree") -> None:
         "silent": [],
         "object": [(1, object())],
         "count": [(1, 1), (2, 2)],
+        "swapped": [(3_000_000_000, 1)],
         "zero": [(0, "a")],
     }
     for index, command in scripts[script]:

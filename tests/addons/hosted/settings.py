@@ -20,7 +20,7 @@ def draw(how: str = "") -> None:
     state = random.getstate()
     first = random.random(), uuid.uuid4().hex, random.random()
     random.setstate(state)
-    print(*first, random.random(), random.random(), generator.random())
+    print(*first, random.random(), random.random(), generator.random(), end="", flush=True)
     time.sleep(1e6)
 
 

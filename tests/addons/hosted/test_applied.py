@@ -115,9 +115,10 @@ def test_a_call_that_could_blame_a_correct_program_is_refused(name: str, script:
         run_replicas(script, name=name)
 
 
-def test_a_count_in_place_of_the_write_is_refused():
-    with pytest.raises(UserError, match="equals its index"):
-        run_replicas("count")
+@pytest.mark.parametrize(("script", "text"), [("count", "equals its index"), ("swapped", "to 1,000,000")])
+def test_a_call_that_could_hide_a_lost_write_is_refused(script, text):
+    with pytest.raises(UserError, match=text):
+        run_replicas(script)
 
 
 @pytest.mark.parametrize(("checked", "row"), [({"state_machine_safety"}, "Held"), (set(), "Not checked")])
