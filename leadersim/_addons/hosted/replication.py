@@ -45,7 +45,9 @@ class Replica:
         if self._has_servers:  # etcd and ZooKeeper report their own logs to the same invariant
             patches.abort("`applied` is for peers that replicate a log, but this service has `servers`")
         if type(index) is not int or not 1 <= index <= INDEX_MAX:
-            patches.abort(f"`applied`: the index is {index!r}; count the applied writes from 1 to {INDEX_MAX:,}")
+            patches.abort(
+                f"`applied`: the index is {index!r}; count the applied writes from 1 to {INDEX_MAX:,}"
+            )
         if type(value) not in (str, bytes, int):  # each copy has its own classes, whose objects all differ
             patches.abort(
                 f"`applied`: the value has the type {type(value).__name__}; pass a str, bytes or int"

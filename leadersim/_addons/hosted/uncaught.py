@@ -25,7 +25,7 @@ from sim.trace.records import ProcessRaised
 
 MESSAGE_MAX = 500
 _SCRIPT_MISTAKES = ("access nonexistent global variable", "Error compiling script", "error loading code")
-"""What the simulated Redis answers to the NameError and the SyntaxError of a Lua script, whichever library raises it."""
+"""What the simulated Redis answers to the NameError and the SyntaxError of a Lua script."""
 
 
 def is_fatal(error: BaseException) -> bool:
