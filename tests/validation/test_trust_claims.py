@@ -117,8 +117,8 @@ def test_readme_counts_the_bugs_that_were_found() -> None:
     rows = list(table(page, "| release | bug |"))
 
     assert [release.split()[0] for release, _, report in rows if report.startswith("[")] == ["kazoo"]
-    assert len(rows) == 12
-    for claim in ("found [twelve bugs]", "one of them, in kazoo,"):
+    assert len(rows) == 17
+    for claim in ("found [seventeen bugs]", "one of them, in kazoo,"):
         assert claim in prose(README)
 
 

@@ -38,4 +38,6 @@ def test_the_plot_has_a_title_in_its_own_file_but_not_on_the_page(tmp_path: Path
     (table,) = [svg for svg in map(b64decode, embedded) if b"Each dot is a run" in svg]
 
     assert b">Zebra<" in plot.read_bytes()
-    assert b">Zebra<" not in table
+    assert re.search(rb'<g id="title">\s*<text[^>]*>Zebra<', table)
+    assert b"[id=title] {display: none}" in table
+    assert b"display: none" not in plot.read_bytes()
