@@ -102,7 +102,10 @@ class _Log(logging.Handler):
     def emit(self, record: logging.LogRecord) -> None:
         error = record.exc_info[1] if record.exc_info else None
         if error is not None and uncaught.is_fatal(error) and record.name.startswith("patroni"):
-            self._daemon.fail(error)
+            # The real REST API of 4.1.6 also raises if it answers a connection that broke before its request.
+            has_lost_client = record.name == "patroni.api" and isinstance(error.__context__, OSError)
+            if not has_lost_client:
+                self._daemon.fail(error)
         if record.name not in ("patroni.ha", "patroni.__main__", "patroni.watchdog.base"):
             return
         message = re.sub(r"(?s)(?<=/failsafe) \(.*", "", record.getMessage())  # without urllib3's error
