@@ -121,7 +121,7 @@ def fuzz(
     If you name SCENARIO files or folders, they run first. They are repeated later with other seeds.
 
     The search stops at the first counterexample, shrinks it, and saves it in a file that you can replay with
-    `leadersim run`. A search needs at least 100 test cases to pass. With fewer, it is inconclusive.
+    `leadersim run`. Fewer than 100 test cases are inconclusive, except for a service with a lock server.
 
     If PROTOCOL is your own service, the search first injects each fault at each distinct request that the
     service sends. It is inconclusive until it has tried them all. It also continues after a counterexample,
