@@ -153,8 +153,10 @@ def test_random_cases_are_valid_and_vary_the_size_only_if_the_program_knows_it(
 
 @pytest.mark.soak
 def test_a_counterexample_shows_the_vote_that_elected_each_leader() -> None:
-    (failure,) = leadersim.fuzz(f"{MODULE}:VOTE_NOT_SAVED", cases=8).failures
+    result = leadersim.fuzz(f"{MODULE}:VOTE_NOT_SAVED", cases=8)
 
+    (failure,) = result.failures
+    assert 'storage="' not in str(result), "this program keeps its state, so that declaration hides its bug"
     votes = [event for event in failure.events if type(event) is Message and "vote" in event.label]
     assert failure.cause.property == "election_safety"
     assert {vote.target for vote in votes} == set(failure.violation.nodes)
