@@ -1,4 +1,4 @@
-"""Over unequal links, the seeds take turns in which contender of a lock starts first."""
+"""Where one contender would always win the lock, the seeds take turns in which one starts first."""
 
 import pytest
 
@@ -33,6 +33,22 @@ def test_each_contender_leads_in_one_of_three_seeds(name):
     leaders = [list_leaders(warm_up({"name": name, "nodes": 3}, seed=seed))[0] for seed in (1, 2, 3)]
 
     assert leaders == ["n1", "n2", "n3"]
+
+
+def test_over_equal_links_a_crash_of_any_replica_of_kubernetes_hits_the_leader_in_some_seed():
+    for node in ("n1", "n2", "n3"):
+        fault = {"at": "5s", "crash": node}
+        scenario = make_scenario(
+            {"name": "kubernetes", "nodes": 3},
+            "30s",
+            fault,
+            warm_up="auto",
+            expect={"longest_outage": "< 5s"},
+        )
+
+        statuses = leadersim.sweep(scenario, seeds=3, jobs=1).runs["status"]
+
+        assert sorted(statuses) == ["fail", "pass", "pass"]
 
 
 def test_one_slow_link_is_enough_to_take_turns():
