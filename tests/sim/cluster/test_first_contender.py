@@ -46,7 +46,7 @@ def test_over_equal_links_a_crash_of_any_replica_of_kubernetes_hits_the_leader_i
             expect={"longest_outage": "< 5s"},
         )
 
-        statuses = leadersim.sweep(scenario, seeds=3, jobs=1).runs["status"]
+        statuses = [leadersim.run(scenario, seed=seed).status for seed in range(3)]
 
         assert sorted(statuses) == ["fail", "pass", "pass"]
 
