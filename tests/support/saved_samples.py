@@ -1,6 +1,6 @@
 """The samples of what each release saves, in tests/data/saved. Never change those of an earlier release.
 
-To freeze those of the installed version: python -m tests.support.saved_samples tests/data/saved/7.2
+To freeze those of the installed version: python -m tests.support.saved_samples tests/data/saved/7.3
 """
 
 import json

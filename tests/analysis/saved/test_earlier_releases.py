@@ -62,7 +62,10 @@ def test_every_export_works_and_changes_nothing(release: Path, name: str, tmp_pa
         assert f"saved by leadersim {release.name}" in outs[0].read_text()
 
 
-def test_a_sweep_of_other_code_is_not_resumed_and_loses_nothing(release: Path, tmp_path: Path) -> None:
+def test_a_sweep_of_other_code_is_not_resumed_and_loses_nothing(
+    release: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
+) -> None:
+    monkeypatch.setattr("leadersim._sweep.planning.CODE", "9.0.0+0")  # this code may have saved the sample
     folder = shutil.copytree(release / "interrupted", tmp_path / "saved")
     (folder / ".lock").touch()
     before = list_contents(folder)
