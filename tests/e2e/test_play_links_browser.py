@@ -84,10 +84,14 @@ def test_a_reload_reads_the_edited_file_and_each_link_keeps_its_run(
         opened.context.close()
 
 
-@pytest.mark.parametrize("scenario", ["", "scenario=04-lease"], ids=["served", "another"])
-def test_the_address_of_a_restarted_server_keeps_the_changes(browser: Any, scenario: str) -> None:
+@pytest.mark.parametrize(
+    ("first", "scenario"),
+    [("", ""), ("", "scenario=04-lease"), ("scenario=04-lease", "")],
+    ids=["served", "another", "another from the start"],
+)
+def test_the_address_of_a_restarted_server_keeps_the_changes(browser: Any, first: str, scenario: str) -> None:
     for server in serving(find("03-raft")[0]):
-        opened = PlayOneTab(browser, server)
+        opened = PlayOneTab(browser, server, first)
         page, digest = opened.page, opened.shown()
         if scenario:
             page.goto(f"{server.address}#{scenario}")
@@ -102,6 +106,7 @@ def test_the_address_of_a_restarted_server_keeps_the_changes(browser: Any, scena
         page.get_by_role("button", name="Another seed").click()
         opened.shown(digest)
         assert page.locator(".alert").count() == 0
+        assert ("04-lease" if first or scenario else "03-raft") in page.locator("footer").inner_text()
 
 
 def test_a_link_that_has_lost_its_last_fault_says_so(browser: Any, elsewhere: PlayServer) -> None:

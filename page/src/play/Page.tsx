@@ -121,7 +121,7 @@ function Protocols({ state: { start, setup, view, of, error, outcomes } }: { sta
 /** The second line is there even if it is empty, so that the lanes do not shift when a finding appears. */
 function OutcomeLabel({ of }: { of?: Outcome | string }) {
   if (!of) return <><small>…</small><small /></>;
-  if (typeof of === 'string') return <><small>cannot run this:</small><small class="reason" title={of}>{of.split(/\.(?: |$)/)[0]}</small></>;
+  if (typeof of === 'string') return <><small>cannot run this:</small><small title={of}>{of.split(/\.(?: |$)/)[0]}</small></>;
   // Only the file's own protocol is held to its conditions, and must not look worse than the others for that.
   const findings = of.findings.filter(({ code }) => !/^(expectation|precondition)/.test(code)), titles = findings.map(({ title }) => title);
   return <>

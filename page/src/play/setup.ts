@@ -30,8 +30,8 @@ export interface Answer {
   figures: [label: string, text: string][];
   findings: { code: string; severity: Severity; text: string }[];
 }
-/** A run may go on after its `duration` in seconds. If the scenario `is_changed`, the verdict leaves out its `conditions`. */
-export interface RunView extends Drawing { answer: Answer; outcome: Outcome; duration: number; is_changed: boolean }
+/** If the scenario `is_changed`, the verdict leaves out its `conditions`. */
+export interface RunView extends Drawing { answer: Answer; outcome: Outcome; is_changed: boolean }
 /** The serious findings of a run, the most severe first, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
 export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[] }
 /** The table that compares protocols. Each row has a run to watch, whose `setup` names its example and its protocol. */

@@ -64,7 +64,7 @@ export function begin(draw: () => void) {
 async function reconnect() {
   history.replaceState(null, '', '#' + (state.setup ? toAddress(state.start.source, state.setup) : followed));
   const start = await ask('start', '').catch(() => null);
-  await followAddress(start?.source !== served);
+  await followAddress(served !== '' && start?.source !== served);
 }
 
 /** Open another lesson or example. */
@@ -303,7 +303,7 @@ function generalise(fault: FaultSetup, view: RunView): FaultSetup {
 }
 
 /** Return the time in seconds before which a fault must begin. A run can end before its duration, or go on after it. */
-export const deadline = (view: RunView) => Math.min(view.end / 1e6, view.duration);
+export const deadline = (view: RunView) => Math.min(view.end, view.duration) / 1e6;
 
 /** Once editing pauses: generalise the targets, refresh the excerpt, and run the other protocols. */
 async function settle() {

@@ -243,6 +243,19 @@ def test_the_page_has_the_numbers_of_run(ground: Playground) -> None:
     assert band in dict(answer["figures"])["split brain"]
 
 
+def test_the_lanes_get_the_end_of_the_scenario_in_their_own_unit(ground: Playground) -> None:
+    assert ground.draw(ground.start()["setup"])["duration"] == 6_000_000
+
+
+def test_the_downtime_of_a_tab_includes_the_rest_of_an_outage_at_the_end() -> None:
+    """The Lease lasts 15 s from a renewal, and was renewed at most 2 s before the crash."""
+    ground = open_source("free-play")
+    setup = ground.start()["setup"] | {"protocol": "kubernetes"}
+    crash = NEW | {"kind": "crash", "at": 58.5, "for": 8.0}
+
+    assert ground.glance(setup | {"faults": [crash]})["values"][2] > 13
+
+
 def test_the_page_keeps_the_words_of_the_file(tmp_path: Path) -> None:
     """A fault that the file has at a time of day is still written as one after it was moved."""
     words = "title: INC-1\nstart: 23:59:58\nnames: {r1: ledger}\nfaults:"
