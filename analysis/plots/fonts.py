@@ -1,5 +1,6 @@
 """Fonts for the user's own words, which may be in a script that the font of a plot lacks."""
 
+import logging
 import warnings
 
 from matplotlib.figure import Figure
@@ -12,6 +13,8 @@ NO_FONT = "no installed font has these characters"
 """The start of the one warning that takes its place."""
 _BOXES = "Last Resort High-Efficiency"
 """The font in which matplotlib draws a missing character. It does not warn if a text names this font."""
+# That font has no bold face, which matplotlib would log for each size.
+logging.getLogger("matplotlib.font_manager").addFilter(lambda record: _BOXES not in record.getMessage())
 
 
 def complete_fonts(figure: Figure) -> None:

@@ -12,7 +12,7 @@ from analysis.report.incident import IncidentAnalysis
 from analysis.report.page import of_only_run, report
 from analysis.results.combination import combine
 from analysis.results.gathering import gather
-from leadersim import Sweep, compare, run
+from leadersim import Sweep, compare, run, sweep
 from protocols.api import MS
 from sim.trace.records import RunStarted, Violated
 from tests.e2e.browsing import Page
@@ -324,6 +324,22 @@ def test_a_printed_comparison_has_its_plot_and_one_table(browser: Any, compariso
 
     page.evaluate("dispatchEvent(new Event('afterprint'))")
     assert page.locator("details[open] > summary").all_text_contents() == ["The plot"]
+
+
+def test_a_printed_table_keeps_the_columns_of_its_expectations(browser, tmp_path):
+    scenario = {
+        "duration": "3s",
+        "protocol": {"name": "raft", "nodes": 3},
+        "faults": [{"at": "1s", "crash": "leader"}],
+        "expect": {"downtime": "< 0.5s", "election_time": "< 0.5s"},
+    }
+    swept = sweep(scenario, seeds=2, vary={"timeout": ["150ms", "600ms"]}, jobs=1)
+    (tmp_path / "sweep.html").write_text(report(swept))
+    page = Page(browser, (tmp_path / "sweep.html").as_uri()).page
+    preview_print(page)
+    table = page.locator("table:visible", has_text="runs that fail").bounding_box()
+
+    assert table["x"] + table["width"] <= 680
 
 
 def test_a_printed_explanation_has_the_seed_and_the_replay_command(browser: Any, tmp_path: Path) -> None:

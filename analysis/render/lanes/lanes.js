@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 041fd076e65ccdb6109dd1f5bf4df62823ea62824209b87babae59048f47694d
+/* built by `make -C page bundles` from sources with a hash of 4abbb9daea025e8b5244bc166a6c57eb1636234370c22f5c25ecbcf2f058da58
   With Preact:
   The MIT License (MIT)
   

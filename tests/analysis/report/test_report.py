@@ -8,6 +8,7 @@ from html import unescape
 from io import BytesIO
 from pathlib import Path
 
+import matplotlib
 import pytest
 
 from analysis import plots
@@ -206,6 +207,15 @@ def test_only_a_picture_that_lacks_glyphs_warns_of_them(recwarn: pytest.Warnings
     assert [str(warning.message) for warning in recwarn] == []
     plots.render(lambda: plots.failover_phases(found), "png")
     assert ["no installed font" in str(warning.message) for warning in recwarn] == [True]
+
+
+def test_a_bold_title_without_a_font_logs_nothing(recwarn, caplog):
+    found = run(crashing_leaders("2s") | {"title": "\N{TANGUT COMPONENT-001}"})
+    with matplotlib.rc_context({"axes.titleweight": "bold", "axes.titlesize": 13.7}):  # a size not yet cached
+        plots.lanes(found).figure.savefig(BytesIO())
+
+    assert len(recwarn) == 1
+    assert caplog.messages == []
 
 
 def test_a_picture_takes_a_glyph_from_another_installed_font(recwarn: pytest.WarningsRecorder) -> None:
