@@ -115,7 +115,7 @@ def _explain_idle_hits(world: World, fault: Fault, hits: Sequence[FaultStarted])
         case DiskFault() if _never_write(world, targets):
             return f"These nodes of {world.protocol.name} never write to their disks."
         case LinkFault() if hits[0].fault not in world.effective_faults:
-            return "These links are already at least that slow. Give the fault a longer latency."
+            return "The links are already that slow. Lengthen the latency, or lower `network.latency`."
         case Ring() | Bridge() if not _is_any_link_cut(records, times_ns):
             return "There are too few servers for a partition of this shape."
         case Partition() | Cut() | Flap() if not _is_any_link_cut(records, times_ns):
