@@ -9,6 +9,7 @@ from typing import Any
 import yaml
 
 import leadersim
+from analysis.checks import FAILS_AT_ANOTHER_PHASE
 from analysis.render.lanes.text import picture
 from leadersim._run.loading import from_dict
 from validation.bugs.catalogue import Bug
@@ -44,9 +45,13 @@ def checksum(bug: Bug) -> int:
 
 def _run(bug: Bug, protocol: dict[str, Any]) -> Seeds:
     scenario, seeds = from_dict(bug.scenario | {"protocol": protocol}), Seeds([], [])
+    has_bug = protocol.get("version") in (*bug.introduced[1:], bug.affected)
     for seed in range(bug.seeds):
         result = leadersim.run(scenario, seed=seed)
-        if not result.ok:
+        reasons = {check.reason for check in result.verdict.checks if check.outcome != "ok"}
+        # A run that escapes the bug is inconclusive if the same seed meets it at another phase.
+        has_escaped = has_bug and reasons == {FAILS_AT_ANOTHER_PHASE}
+        if not result.ok and not has_escaped:
             seeds.failed.append(seed)
         if bug.symptom(History.of(result.records)):
             seeds.with_symptom.append(seed)
