@@ -108,7 +108,7 @@ def calls(rounds: int) -> Iterator[Measurement]:
         protocol="kubernetes",
         network={"latency": {"uniform": ["1ms", "5ms"]}},
         workload={"name": "external-store", "rate": "1/s"},
-        faults=[{"at": "60s", "crash": "leader"}],
+        faults=[{"at": "60s..62s", "crash": "leader"}],  # a fixed time would add a run at another phase
     )
     simulation, verdict = _count_calls(crash_trial())
     yield count("calls to simulate a crash trial of Raft", simulation, baseline=13_220)
@@ -411,7 +411,7 @@ def analysis(rounds: int) -> Iterator[Measurement]:
             "analyse": partial(large_sweep.analyse, folder),
         }
         timings = Turns(variants, min(rounds, 3), time.process_time)
-    yield cpu_ratio("analysing a million rows / reading them", timings.ratio("analyse", "read"), baseline=7.9)
+    yield cpu_ratio("analysing a million rows / reading them", timings.ratio("analyse", "read"), baseline=5.3)
     peak_mb = resource.getrusage(resource.RUSAGE_SELF).ru_maxrss / 1024
     yield Measurement("memory of this process so far, MB", peak_mb)
 
@@ -421,7 +421,7 @@ def collecting(rounds: int) -> Iterator[Measurement]:
     if sys.platform != "linux":
         print("collecting: left out, it reads the peak memory from Linux's /proc", file=sys.stderr)
         return
-    yield from _measure_collecting("collecting", is_saved=False, baseline_percent=0.7)
+    yield from _measure_collecting("collecting", is_saved=False, baseline_percent=0.5)
     yield from _measure_collecting("collecting and saving", is_saved=True, baseline_percent=1.1)
 
 
