@@ -11,15 +11,19 @@ from tests.support.paths import ROOT
 from validation.bugs.found.catalogue import FINDS, Find
 
 
-def installed(requirements: tuple[str, ...]) -> Path:
+def installed(requirements: tuple[str, ...], pip_release: str | None = None) -> Path:
     """Install pinned requirements unless they are there, and return their folder, named after the first."""
     # leadersim tells libraries from the user's code by the name site-packages.
     folder = ROOT / ".cache" / "bugs" / requirements[0].replace("==", "-") / "site-packages"
     stamp, wanted = folder / "requirements.txt", "\n".join(requirements)
     if not stamp.exists() or stamp.read_text("utf-8") != wanted:
-        # pip rejects the quotation marks in the versions of pyraftlog's dependencies, and uv does not.
-        install = [sys.executable, "-m", "uv", "pip", "install", "--quiet", "--target", str(folder)]
-        if subprocess.run([*install, *requirements]).returncode:
+        environment = dict(os.environ)
+        if pip_release:
+            environment["PYTHONPATH"] = str(installed((f"pip=={pip_release}",)))
+            environment["_PIP_USE_IMPORTLIB_METADATA"] = "0"  # an old pip fails with that of Python 3.15
+        pip = [sys.executable, "-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--upgrade"]
+        options = ["--no-compile", "--no-warn-conflicts", "--target", str(folder)]
+        if subprocess.run([*pip, *options, *requirements], env=environment).returncode:
             sys.exit(f"could not install {' '.join(requirements)}")
         stamp.write_text(wanted, "utf-8")
     return folder
@@ -28,7 +32,7 @@ def installed(requirements: tuple[str, ...]) -> Path:
 def shows(find: Find, how: str) -> bool:
     """Check a find in a process of its own, so that the libraries of different finds do not meet."""
     click.echo(f"{find.name} ({find.release})")
-    path = filter(None, [os.environ.get("PYTHONPATH"), str(installed(find.requirements))])
+    path = filter(None, [os.environ.get("PYTHONPATH"), str(installed(find.requirements, find.pip))])
     command = [sys.executable, "-m", "validation.bugs.found.check", find.name, how]
     return not subprocess.run(command, env=os.environ | {"PYTHONPATH": os.pathsep.join(path)}).returncode
 

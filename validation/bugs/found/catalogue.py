@@ -47,6 +47,7 @@ class Find:
         confirmation: What the script does to the real server or processes, and what happens then.
         tracker: What a search of the library's issues and history found.
         report: Its result for the table, such as a link to an earlier report of this very bug.
+        pip: The release of pip that installs the requirements, if current ones refuse them.
     """
 
     name: str
@@ -61,6 +62,7 @@ class Find:
     confirmation: str
     tracker: str
     report: str = "none that we found"
+    pip: str | None = None
 
     @property
     def release(self) -> str:
@@ -273,6 +275,7 @@ FINDS = (
         "to `time.time`, they elect none in 20 s.",
         tracker="Its package names no tracker or repository, and we found none.",
         report="unknown; we found no tracker",
+        pip="24.0",  # later ones reject the quotation marks in the versions of its dependencies
     ),
     Find(
         name="aiozk-lost-watch",
