@@ -12,7 +12,7 @@ from kazoo.protocol import serialization as wire
 from kazoo.protocol.states import ZnodeStat
 from kazoo.security import OPEN_ACL_UNSAFE
 
-EPHEMERAL, SEQUENTIAL = 1, 2
+EPHEMERAL, SEQUENTIAL, CONTAINER = 1, 2, 4
 BAD_PATHS = ["/", "e", "/e/", "//e", "/e//a", "/e/.", "/e/..", "/e/./a", "/e/a\0", "/e/a\n", "/none/"]
 
 
@@ -36,6 +36,7 @@ REQUESTS = [
     *(_create(path) for path in BAD_PATHS), *(wire.Exists(path, None) for path in BAD_PATHS),
     *(wire.SetData(path, b"", -1) for path in BAD_PATHS), *(wire.Delete(path, -1) for path in BAD_PATHS),
     _create("/e//", SEQUENTIAL), wire.GetChildren("/e/", None), wire.GetChildren2("/", None),
+    _create("/as-aiozk-does", CONTAINER), _create("/as-aiozk-does/child"),
 ]  # fmt: skip
 
 

@@ -59,6 +59,8 @@ EVENTS = {"created": 1, "deleted": 2, "changed": 3, "children": 4}
 WRITES = ("create", "delete", "set_data")
 EPHEMERAL = 1
 SEQUENTIAL = 2
+CONTAINER = 4
+"""aiozk sends this with `create`, where it makes an ordinary znode. Containers have their own operation."""
 MAX_PACKET_BYTES = 0xFFFFF  # jute.maxbuffer
 RESERVED = "/zookeeper"
 """The server's own znode. Clients find it among the children of the root, but cannot use it here."""
@@ -243,8 +245,8 @@ def _create(path: str, rest: Reader) -> tuple[Any, ...]:
     data = rest.buffer()
     acl = [(rest.take("i"), rest.buffer(), rest.buffer()) for _ in range(rest.take("i"))]  # not enforced
     flags = rest.take("i")
-    if flags & ~(EPHEMERAL | SEQUENTIAL):
-        refuse("zookeeper", "container and TTL znodes")
+    if flags > CONTAINER:
+        refuse("zookeeper", "TTL znodes")
     if not acl:
         return "error", "invalid_acl"
     if flags & SEQUENTIAL:
