@@ -66,6 +66,7 @@ def with_clients(name: str, summary: str, contender: Callable[..., Process]) -> 
         rules=rules,
         notices=notices,
         exclusive_leadership=False,  # the assumptions add it for the settings that guarantee it
+        staggers_starts=True,
     )
 
 

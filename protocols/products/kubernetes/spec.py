@@ -87,7 +87,6 @@ SPEC = ProtocolSpec(
     term_name="transition",
     assumptions=assume,
     exclusive_leadership=True,
-    starts_in_lockstep=True,
     presets=PRESETS,
     rules=rules,
     notices=notices,

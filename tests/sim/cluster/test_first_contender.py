@@ -51,6 +51,12 @@ def test_over_equal_links_a_crash_of_any_replica_of_kubernetes_hits_the_leader_i
         assert sorted(statuses) == ["fail", "pass", "pass"]
 
 
+def test_a_lock_protocol_of_your_own_takes_turns_over_equal_links():
+    results = [warm_up("leadersim.examples.zookeeper:SPEC", {}, seed=seed) for seed in (1, 2, 3)]
+
+    assert [list_leaders(result) for result in results] == [["n1"], ["n2"], ["n3"]]
+
+
 def test_one_slow_link_is_enough_to_take_turns():
     network = {"links": [{"from": "s1", "to": "n2", "latency": "50ms"}]}
 

@@ -72,4 +72,5 @@ SPEC = ProtocolSpec(
     rules=lambda parameters, environment: CONSUL.rules(parameters.cluster, environment),
     notices=notices,
     exclusive_leadership=False,
+    staggers_starts=True,
 )
