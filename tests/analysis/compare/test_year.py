@@ -139,9 +139,11 @@ def test_a_limitation_that_can_hide_outages_leaves_the_year_unknown_until_it_is_
     ("target", "is_known"), [("n2", False), ("n2..n3", False), ("n1", True), ("a follower", True)]
 )
 def test_a_named_node_that_never_leads_leaves_the_year_unknown(target, is_known):
-    """Over equal links, n1 takes the Lease in every seed."""
+    """n1 starts first, and so takes the Lease in every seed."""
     fault = {"at": "2s..5s", "power_off": target}
-    year = measure(incident(fault, protocol="kubernetes", duration="60s", lasts=None)).year.iloc[0]
+    scenario = incident(fault, protocol="kubernetes", duration="60s", lasts=None)
+    starts = {"warm_up": "auto", "nodes": {"start": {"n1": "0s", "n2": "1s", "n3": "1s"}}}
+    year = measure(scenario | starts).year.iloc[0]
 
     assert (year.gaps == "", "led in no seed" in year.gaps) == (is_known, not is_known)
 
