@@ -1,5 +1,7 @@
 """A limit on election or failover time needs a fault that reached the leader, in some seed."""
 
+import re
+
 import pytest
 
 import leadersim
@@ -115,6 +117,15 @@ def test_the_loss_of_a_follower_is_tested_by_other_limits():
     limits = "longest_outage: < 1s, leader_changes: 0"
 
     assert sweep(RAFT, "{at: 2s, crash: a follower}", limit=limits).status == "pass"
+
+
+@pytest.mark.parametrize(("node", "shown"), [("n1", "UNKNOWN"), ("n3", "ok")])
+def test_the_table_does_not_call_an_untested_limit_ok(node, shown):
+    faults = f"{BLIP}, {{at: 2s..3s, crash: {node}}}"
+    screen = str(sweep(BULLY, faults, limit="failover_time: < 9s, downtime: < 9s"))
+
+    assert re.search(rf"^ +{shown} +failover_time ", screen, re.M)
+    assert re.search(r"^ +ok +downtime ", screen, re.M)
 
 
 def test_a_leader_that_wins_again_after_a_server_restart_stands_in_for_no_fault():
