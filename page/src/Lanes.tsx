@@ -117,8 +117,9 @@ function Annotations({ g, drawing }: { g: Layout; drawing: Drawing }) {
   const outages = drawing.outages.map(([from, to, what, downtime, remarks]) => {
     if (!downtime) return { from, to, labels: [what] };
     const named = what === 'outage' ? `downtime ${downtime}` : `${what}, downtime ${downtime}`;
-    const labels = remarks ? [`downtime ${downtime}, ${remarks}`, named, downtime] : [named, downtime];
-    return { from, to, labels };
+    // The downtime counts only until the `duration`, so by itself it would understate an outage that goes on.
+    const brief = remarks && to > drawing.duration ? [what] : [named, downtime];
+    return { from, to, labels: remarks ? [`downtime ${downtime}, ${remarks}`, ...brief] : brief };
   });
   const splitBrain = drawing.split_brain.map(([from, to, lasted]) => ({ from, to, labels: [`split brain ${lasted}`, 'split brain'] }));
   return <>

@@ -367,6 +367,15 @@ def test_no_line_ends_within_an_option(browser: Any, tmp_path: Path) -> None:
     assert set(lines) == {1}
 
 
+def test_a_long_outage_at_the_end_is_not_labelled_with_its_short_first_part(browser, tmp_path):
+    """Only 1 s of about 15 s is within the `duration`, and a phone has no room to say both."""
+    scenario = {"duration": "10s", "protocol": "kubernetes", "faults": [{"at": "9s", "crash": "leader"}]}
+    (tmp_path / "late.html").write_text(report(run(scenario)))
+    page = Report(browser, (tmp_path / "late.html").as_uri(), viewport={"width": 390, "height": 844}).page
+
+    assert page.locator(".lanes > svg .band.none text").all_text_contents() == ["outage"]
+
+
 def test_the_lanes_show_a_crash_of_the_store_and_the_end_of_the_scenario(
     browser: Any, tmp_path: Path
 ) -> None:

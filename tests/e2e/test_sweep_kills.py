@@ -66,9 +66,7 @@ def _rows(folder: Path) -> list[pd.DataFrame]:
 
 
 @pytest.mark.soak
-@pytest.mark.filterwarnings(
-    "ignore:This process .* is multi-threaded"
-)  # the test forks, and has idle threads
+@pytest.mark.filterwarnings("ignore:This process .* is multi-threaded")  # it forks beside idle threads
 def test_a_sweep_has_the_same_rows_whichever_process_is_killed(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:

@@ -256,6 +256,13 @@ def test_the_downtime_of_a_tab_includes_the_rest_of_an_outage_at_the_end() -> No
     assert ground.glance(setup | {"faults": [crash]})["values"][2] > 13
 
 
+def test_the_downtime_of_a_tab_is_a_lower_bound_if_the_cluster_never_recovers(tmp_path: Path) -> None:
+    (tmp_path / "x.yaml").write_text("duration: 3s\nprotocol: raft\nfaults: [{at: 1s, crash: all}]", "utf-8")
+    ground = Playground.read(tmp_path / "x.yaml")
+
+    assert ground.glance(ground.start()["setup"])["texts"][2].startswith("> ")
+
+
 def test_the_page_keeps_the_words_of_the_file(tmp_path: Path) -> None:
     """A fault that the file has at a time of day is still written as one after it was moved."""
     words = "title: INC-1\nstart: 23:59:58\nnames: {r1: ledger}\nfaults:"
