@@ -1,5 +1,7 @@
 """Where one contender would always win the lock, the seeds take turns in which one starts first."""
 
+from itertools import permutations
+
 import pytest
 
 import leadersim
@@ -55,6 +57,15 @@ def test_a_lock_protocol_of_your_own_takes_turns_over_equal_links():
     results = [warm_up("leadersim.examples.zookeeper:SPEC", {}, seed=seed) for seed in (1, 2, 3)]
 
     assert [list_leaders(result) for result in results] == [["n1"], ["n2"], ["n3"]]
+
+
+def test_in_six_seeds_each_of_three_contenders_succeeds_each_other_one():
+    crash = {"at": "1s..2s", "crash": "leader"}
+    results = [
+        run("leadersim.examples.zookeeper:SPEC", "20s", crash, warm_up="auto", seed=seed) for seed in range(6)
+    ]
+
+    assert {tuple(list_leaders(result)) for result in results} == set(permutations(["n1", "n2", "n3"], 2))
 
 
 def test_one_slow_link_is_enough_to_take_turns():
