@@ -115,7 +115,7 @@ class Server:
         self.database = disk.last(Database) or Database()
         # After a restart, every session gets a whole timeout.
         self.heard_at = dict.fromkeys(self.database.sessions, host.now())
-        self.watchers: set[NodeId] = set()
+        self.watchers: dict[NodeId, None] = {}  # a set that keeps the order in which they asked
         self.tick_timer = host.timer("tick", self.expire_sessions)
         self.handlers: dict[type, Handler] = {Request: self.on_request}
 
@@ -134,7 +134,7 @@ class Server:
             zxid = self.database.last_id + 1
             self.commit(replace(self.database, last_id=zxid, owner=session, zxid=zxid))
         elif request.operation == "watch" and self.database.owner is not None:
-            self.watchers.add(client)
+            self.watchers[client] = None
         elif request.operation == "delete" and request.zxid == self.database.zxid:
             self.delete_znode()
         self.host.send(client, Reply(request.request_id, session, self.database.owner, self.database.zxid))
@@ -158,7 +158,7 @@ class Server:
     def delete_znode(self) -> None:
         """Delete the znode, and notify all watchers. A watch fires only once."""
         self.commit(replace(self.database, owner=None, zxid=None))
-        for client in sorted(self.watchers):  # the order of a set differs between runs of Python
+        for client in self.watchers:
             self.host.send(client, Deleted())
         self.watchers.clear()
 
