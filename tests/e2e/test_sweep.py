@@ -115,7 +115,7 @@ def test_rows_are_the_same_for_any_number_of_jobs(
 @pytest.mark.soak
 def test_killed_workers_cost_no_run_and_double_none(toy: Path, tmp_path: Path) -> None:
     """Ten times, a worker dies by SIGKILL in the middle of its chunk."""
-    arguments = (toy, "--seeds", "3000")
+    arguments = (toy, "--seeds", "12000")
     client = begin(*arguments, "--jobs", "2", "--out", tmp_path / "killed")
     killed = 0
     for _ in range(10):
