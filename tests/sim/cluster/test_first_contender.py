@@ -68,6 +68,14 @@ def test_in_six_seeds_each_of_three_contenders_succeeds_each_other_one():
     assert {tuple(list_leaders(result)) for result in results} == set(permutations(["n1", "n2", "n3"], 2))
 
 
+def test_the_first_seed_for_each_contender_makes_each_a_successor_once():
+    protocol = {"name": "leadersim.examples.zookeeper:SPEC", "nodes": 5}
+    crash = {"at": "1s..2s", "crash": "leader"}
+    results = [run(protocol, "20s", crash, warm_up="auto", seed=seed) for seed in range(5)]
+
+    assert sorted(list_leaders(result)[1] for result in results) == ["n1", "n2", "n3", "n4", "n5"]
+
+
 def test_one_slow_link_is_enough_to_take_turns():
     network = {"links": [{"from": "s1", "to": "n2", "latency": "50ms"}]}
 
