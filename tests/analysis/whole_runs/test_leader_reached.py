@@ -122,10 +122,22 @@ def test_the_loss_of_a_follower_is_tested_by_other_limits():
 @pytest.mark.parametrize(("node", "shown"), [("n1", "UNKNOWN"), ("n3", "ok")])
 def test_the_table_does_not_call_an_untested_limit_ok(node, shown):
     faults = f"{BLIP}, {{at: 2s..3s, crash: {node}}}"
-    screen = str(sweep(BULLY, faults, limit="failover_time: < 9s, downtime: < 9s"))
+    result = sweep(BULLY, faults, limit="failover_time: < 9s, downtime: < 9s")
+    screen = str(result)
 
+    assert result.checks.query("name == 'failover_time'")["outcome"].tolist() == [shown.lower()]
     assert re.search(rf"^ +{shown} +failover_time ", screen, re.M)
     assert re.search(r"^ +ok +downtime ", screen, re.M)
+
+
+def test_a_saved_seed_that_spared_the_leader_passes_together_with_one_that_hit_it(tmp_path):
+    faults = f"[{BLIP}, {{at: 2s..3s, crash: n1}}]"
+    text = f"duration: 30s\nprotocol: kubernetes\nfaults: {faults}\nexpect: {{failover_time: < 60s}}"
+    for seed in (1, 2):
+        leadersim.sweep(leadersim.loads(text), seeds=[seed], jobs=1, out=tmp_path / str(seed))
+
+    assert leadersim.read(tmp_path / "2").status == "inconclusive"
+    assert leadersim.read(tmp_path / "1", tmp_path / "2").status == "pass"
 
 
 def test_a_leader_that_wins_again_after_a_server_restart_stands_in_for_no_fault():
