@@ -57,7 +57,8 @@ def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
     last_ns = max((span.to_ns for span in spans), default=facts.duration_ns)
     over_ns = max(min(last_ns + start.watch_ns, facts.duration_ns), facts.end.last_repair_ns)
     whole_s = (over_ns - begun_ns) / SECOND + further_s
-    names_contender = any(span.start.names_node and facts.must_reach_leader(span) for span in spans)
+    named = dict(start.named_contenders)
+    names_contender = any(span.start.fault in named and facts.must_reach_leader(span) for span in spans)
     return {
         "misses_leader": names_contender and not any(map(facts.reaches_leader, spans)),
         "yearly_downtime": start.incidents_per_year * downtime_s,

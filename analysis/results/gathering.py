@@ -66,6 +66,8 @@ class Variants:
         """Return the number of the next run."""
         name = result.name, result.protocol
         settings = _list_settings(result._values, result._saved_by)
+        if result._judgement:  # it was chosen among many, and has their verdict
+            return self.new([name], settings)
         key = name, settings
         # If a seed is repeated, the user's files have changed, or its run would be counted twice.
         if key not in self._pools or result.seed in self._pools[key][1]:
@@ -139,12 +141,7 @@ def gather(asked: Sequence[Result | MissingRun]) -> Sweep:
         runs = sorted(part, key=lambda run: run.seed)
         first = runs[0]
         changed_rules = next((run._changed_rules for run in runs if run._changed_rules), [])
-        summary = Summary(
-            first.name, first.protocol, varied[number], first.expect or (), first._command,
-            title=first.metrics.facts.start.title, description=first.description,
-            notices=[*first.notices, *changed_rules],
-        )  # fmt: skip
-        summary.saved_by = first._saved_by
+        summary = first._summarize(varied[number], changed_rules)
         by_summary[summary.with_runs(Chunk(run._list_rows(METRICS, STORED[:-1])) for run in runs)] = runs
     scenarios = {summary: run._values for summary, (run, *_) in by_summary.items()}
     summaries = list(by_summary)

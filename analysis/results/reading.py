@@ -41,7 +41,8 @@ def _refuse_runs_below(path: Path) -> None:
         is_of_command = runs.read_missing(folder) is not None
         if not is_of_command and folder.name[-1].isdigit() and (folder / TRACE_FILE).is_file():
             run = read_run(folder)
-            is_of_command = folder.name.startswith(f"{run.name}-") and folder.name.endswith(f"-{run.seed}")
+            seed = run._summary.judged._seeds[0]
+            is_of_command = folder.name.startswith(f"{run.name}-") and folder.name.endswith(f"-{seed}")
         if is_of_command:
             raise TraceError(
                 f"{path} holds a result, but also the run of another command in {folder}, which would be "

@@ -28,6 +28,7 @@ from analysis.summary.details import of_one_run
 from analysis.summary.events import events_table
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
+from analysis.summary.shown_run import Judgement, ShownRun
 from analysis.summary.summary import Summary, suggest_fix
 from analysis.summary.verdict import HasVerdict, Verdict
 from sim.interface import one_call
@@ -93,6 +94,8 @@ class Result(Run, HasVerdict, Displayable):
         # These are no fields, so that a copy with other expectations is judged again.
         self._saved_rows: Rows = {}  # what was measured and decided when the run was saved
         self._saved_by = ""  # the release that did so, unless it is the installed one
+        self._judgement: Judgement | None = None  # of all seeds, if this run is shown in their place
+        self._events = 0  # the work that it took, as `sim.kernel.run_limits` counts it
 
     @classmethod
     def _restore(cls, saved: SavedRun) -> Result:
@@ -105,6 +108,7 @@ class Result(Run, HasVerdict, Displayable):
             _command=saved.command,
         )
         result._values = saved.values
+        result._judgement = saved.judgement
         if saved.close_up is not None:
             result.close_up = saved.close_up
         if saved.rows:
@@ -112,6 +116,13 @@ class Result(Run, HasVerdict, Displayable):
             result._saved_by = saved.release
             result.metrics._saved = saved.rows["runs"][0]
         return result
+
+    def _with_judgement(self, judgement: Judgement) -> Result:
+        """Return this run with the checks, findings and verdict of all the seeds that it stands for."""
+        other = replace(self)
+        other.metrics = self.metrics
+        other._judgement = judgement
+        return other
 
     @property
     def replay(self) -> str:
@@ -197,20 +208,21 @@ class Result(Run, HasVerdict, Displayable):
     @cached_property
     def _summary(self) -> Summary:
         """The summary that `print` shows, with the verdict and the findings in order of severity."""
-        start = get_start(self.records)
-        summary = Summary(
-            self.name,
-            self.protocol,
-            expect=self.expect or (),
-            replay=self._command,
-            title=start.title,
-            description=start.description,
-            notices=[*self.notices, *self._changed_rules],
-        )
-        summary.saved_by = self._saved_by
         rows = self._list_rows(METRICS, TABLES)
-        summary = summary.with_runs([Chunk(rows)])
+        summary = self._summarize({}, self._changed_rules).with_runs([Chunk(rows)])
         rows["runs"][0]["verdict"] = summary.status  # a percentile too is of this run alone
+        return summary
+
+    def _summarize(self, varied: Mapping[str, str], notices: Sequence[Finding]) -> Summary:
+        """Return the summary of this run's configuration, before it has any run."""
+        start = get_start(self.records)
+        summary = (ShownRun if self._judgement else Summary)(
+            self.name, self.protocol, varied, self.expect or (), self._command,
+            title=start.title, description=start.description, notices=[*self.notices, *notices],
+        )  # fmt: skip
+        if isinstance(summary, ShownRun) and self._judgement:
+            summary.judgement = self._judgement
+        summary.saved_by = self._saved_by
         return summary
 
     @property
@@ -433,19 +445,22 @@ class Result(Run, HasVerdict, Displayable):
         Returns:
             A JSON-serialisable dict. `scenario`, `protocol`, `seed`, `digest` and `verdict` are single
             values, `summary` is like a configuration of `Sweep.as_dict`, and `metrics` maps names to values.
-            `checks`, `violations` and `assumptions` are lists of dicts. Times are in seconds.
+            `checks`, `violations` and `assumptions` are lists of dicts. Times are in seconds. `judged` has
+            the `seeds` on which the verdict and the checks rest, and how many had each of the `verdicts`.
 
         Example:
             >>> import leadersim
             >>> leadersim.examples.split_brain().as_dict()["verdict"]
             'fail'
         """
+        judged = self._summary.judged
         return {
             "scenario": self.name,
             "protocol": self.protocol,
             "seed": self.seed,
             "digest": self.digest,
             "verdict": self.status,
+            "judged": {"seeds": judged._seeds, "verdicts": dict(judged.verdicts)},
             "checks": self._summary.list_checks(),
             "summary": self._summary.as_dict() | self._answer().as_dict(),
             "metrics": dict(self.metrics),
@@ -491,5 +506,6 @@ class Result(Run, HasVerdict, Displayable):
             self.notices,
             self._command,
             self.close_up,
+            self._judgement,
         )
         runs.write(Path(expand_home(directory)), saved, self.as_dict())

@@ -14,6 +14,7 @@ from analysis.render.catalogue import fill
 FORMER_KINDS: dict[str, str] = {}
 """Today's name of each kind of record that a release has saved under another."""
 DROPPED = {
+    "fault_started": ("names_node",),
     "run_started": ("random_timeout", "changed_tick"),
     "runs": ("random_timeout", "changed_tick"),
 }

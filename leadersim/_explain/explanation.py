@@ -35,6 +35,7 @@ from leadersim._run.loading import from_dict, load
 from leadersim._run.notebook_progress import progress
 from leadersim._run.replay_command import find_command
 from leadersim._run.single import rerun, run_as_written
+from leadersim._sweep.judging import judge_seeds
 from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
 from leadersim._sweep.pool_choice import pool_for
 from leadersim._sweep.user_code import UserCode
@@ -77,7 +78,8 @@ def explain(
 
     Args:
         scenario: A `Scenario`, the path of a file, the name of a built-in scenario, or a mapping.
-        seed: The seed of the run to explain. The default is the scenario's `seed`.
+        seed: The seed of the run to explain. The default is that of the run which the command
+            `leadersim run` shows: the first that has the scenario's worst problem, or else its `seed`.
         protocol: A protocol, given by name or as a `ProtocolSpec`, to run instead of the one in the scenario.
         overrides: Scenario settings to override, such as `{"nodes": 7}`.
         trusted: Pass False for input from an untrusted source, so that it cannot import modules or read files
@@ -108,7 +110,7 @@ def explain(
 def explain_loaded(loaded: Scenario, seed: int | None, jobs: int | None, report: Report) -> Explanation:
     """Do what `explain` does, and `report` the story before the reruns start, and then what they find."""
     case = {key: value for key, value in loaded.as_dict().items() if key not in YEAR_KEYS}
-    case["seed"] = loaded.seed if seed is None else seed
+    case["seed"] = _find_shown_seed(loaded, jobs) if seed is None else seed
     case.setdefault("warm_up", write_warm_up(loaded))
     origin = find_command(loaded)
     code = UserCode.of(case)
@@ -119,6 +121,18 @@ def explain_loaded(loaded: Scenario, seed: int | None, jobs: int | None, report:
         return _explain(loaded, case, origin, jobs, report)
     with progress(f"explaining {loaded.name}", lambda: 0):
         return call_in_new_process(partial(_explain_saved_files, case, origin, jobs), code)
+
+
+def _find_shown_seed(scenario: Scenario, jobs: int | None) -> int:
+    """Return the seed of the run that `leadersim run` shows."""
+    try:
+        first = rerun(scenario, scenario.seed, "digest")
+    except UserError:
+        raise
+    except Exception:  # which is what there is to explain
+        return scenario.seed
+    judgement = judge_seeds(first, jobs)
+    return judgement.shown_seed if judgement else scenario.seed
 
 
 def _explain_saved_files(case: Case, origin: ReplayCommand, jobs: int | None) -> Explanation:

@@ -247,4 +247,5 @@ SPEC = ProtocolSpec(
         Assumptions(pause_ns=parameters.answer_timeout // 2, delay_ns=parameters.answer_timeout // 2)
     ],
     exclusive_leadership=False,
+    ranks_nodes=True,
 )

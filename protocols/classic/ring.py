@@ -259,4 +259,5 @@ SPEC = ProtocolSpec(
     check=check,
     assumptions=assume,
     exclusive_leadership=False,
+    ranks_nodes=True,
 )

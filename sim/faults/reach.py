@@ -11,9 +11,10 @@
 `Facts.reaches_leader` adds what only the course of the run shows, such as a leader that loses its quorum.
 """
 
+from protocols.api import Group
 from sim.faults.active import ActiveFault
 from sim.faults.base import NETWORK, Fault
-from sim.syntax.selectors import REGION, ROLES, WORDS
+from sim.syntax.selectors import REGION, ROLES, WORDS, Selector, resolve_static
 
 _LEADER_WORDS = {"leader", "service leader", "majority with the leader", "minority with the leader"}
 _WHOLE_ROLES = {"all", "others", *ROLES}
@@ -24,9 +25,10 @@ def names_contender(fault: Fault, on: ActiveFault) -> bool:
     return not _is_aimed_at_leader(fault) and not _find_exposed(on).isdisjoint(on.world.contenders)
 
 
-def names_node(fault: Fault) -> bool:
-    """Return whether a fault selects a node by its name, and not by its role, its region or by chance."""
-    return any(not word.startswith(REGION) for word in _list_words(fault).difference(WORDS, ROLES))
+def list_names(fault: Fault, group: Group) -> tuple[str, ...]:
+    """Return the nodes that a fault selects by name, and not by their role, their region or by chance."""
+    names = [word for word in _list_words(fault).difference(WORDS, ROLES) if not word.startswith(REGION)]
+    return resolve_static(Selector(tuple(sorted(names))), group, {}) or ()
 
 
 def spares_leader(fault: Fault, on: ActiveFault) -> bool:
@@ -52,8 +54,14 @@ def may_need_other_seeds(faults: tuple[Fault, ...]) -> bool:
     failures = [fault for fault in faults if fault.category == "crash" and not fault.graceful]
     if any("leader" in _list_words(fault) and fault.occurs_once for fault in failures):
         return False  # every seed has a failover
-    unaimed = [fault for fault in faults if fault.category != "restart" and not _is_aimed_at_leader(fault)]
-    return any(_list_words(fault) - _WHOLE_ROLES for fault in unaimed)
+    return any(map(may_miss_leader, faults))
+
+
+def may_miss_leader(fault: Fault) -> bool:
+    """Return whether a fault selects its nodes in a way that need not include the leader."""
+    if fault.category == "restart" or _is_aimed_at_leader(fault):
+        return False
+    return bool(_list_words(fault) - _WHOLE_ROLES)
 
 
 def _is_aimed_at_leader(fault: Fault) -> bool:

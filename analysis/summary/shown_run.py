@@ -1,0 +1,183 @@
+"""One run that is shown with the verdict of many, as `leadersim run` and pytest do by default.
+
+A `Judgement` is all that remains of the other runs. It is the same in memory and in a saved folder, so a
+report says what the command has said.
+"""
+
+from collections.abc import Iterator, Sequence
+from dataclasses import dataclass
+from functools import cached_property
+from itertools import islice
+from typing import Any
+
+from analysis.checks import CheckResult
+from analysis.confidence import bound_unseen
+from analysis.formatting import format_count, format_share
+from analysis.measures.columns import AT_LEAST, Row
+from analysis.render import Block, Conclusion, Finding, NextStep, Paragraph
+from analysis.summary.chunks import Chunk
+from analysis.summary.rows import checks_in
+from analysis.summary.summary import NOT_PASSED_MAX, Summary
+
+_KEPT_COLUMNS = (
+    "seed", "verdict", "reason", "error", "fencing", "acts_alone",
+    "election_time", "election_time" + AT_LEAST, "downtime", "downtime_after_end", "not_recovered",
+    "longest_outage" + AT_LEAST, "split_brain_incidents", "split_brain_time", "same_term",
+    "stale_writes", "lost_writes", "rejected_writes",
+)  # fmt: skip
+"""The columns of `runs` that the conclusion, the next steps and the line with the medians read."""
+
+
+@dataclass(frozen=True)
+class Judgement:
+    """What the runs of several seeds have shown together.
+
+    Attributes:
+        checks: Their merged checks.
+        remarks: The findings that they have whatever their checks say.
+        runs: A few columns of each run, beginning with the scenario's own seed.
+        not_passed: The first seeds that kept them from passing.
+        shown_seed: The run that stands for them.
+        left_out: How many further seeds ran, and only missed a precondition.
+    """
+
+    checks: Sequence[CheckResult]
+    remarks: Sequence[Finding]
+    runs: Sequence[Row]
+    not_passed: Sequence[int]
+    shown_seed: int
+    left_out: int = 0
+
+    @classmethod
+    def of(cls, summary: Summary, notices: Sequence[Finding], left_out: int) -> Judgement:
+        """Return what a summary has to keep. The `notices` are those that each of its runs has anyway."""
+        runs = []
+        for run in summary.tables.select("runs", *_KEPT_COLUMNS):
+            runs.append({name: value for name, value in run.items() if value is not None})
+        return cls(
+            summary.checks,
+            [remark for remark in summary._remarks if remark not in notices],
+            runs,
+            [run["seed"] for run in islice(summary._find_runs_not_passed(), NOT_PASSED_MAX)],
+            _choose_shown_seed(summary),
+            left_out,
+        )
+
+
+def _choose_shown_seed(summary: Summary) -> int:
+    """Return the first seed that shows the reason for the verdict, or else the first of all.
+
+    If seed 1 has a harmless overlap and seed 2 a stale write, the verdict names the stale write. A timeline
+    and a replay command for seed 1 would not show it.
+    """
+    reason = summary.main_finding
+    if summary.ok or reason is None:
+        return summary._seeds[0]
+    failed = [check for check in summary.checks if check.outcome == "failed" and check.kind == "harm"]
+    deciding = next((check for check in failed if check.name == reason.metric), summary.checks[0])
+    wanted = deciding.subject, deciding.outcome, deciding.reason
+    for run in summary.tables.select("runs", "seed", "error", "checks"):
+        if any((check.subject, check.outcome, check.reason) == wanted for check in checks_in(run)):
+            return int(run["seed"])
+    return summary._seeds[0]
+
+
+class _JudgedSeeds(Summary):
+    """The summary of all runs, as far as a `Judgement` has kept it."""
+
+    judgement: Judgement
+
+    @cached_property
+    def _remarks(self) -> list[Finding]:
+        return [*self.judgement.remarks, *self.notices]
+
+    def _find_runs_not_passed(self) -> Iterator[Row]:
+        by_seed = {run["seed"]: run for run in self.judgement.runs}
+        return (by_seed[seed] for seed in self.judgement.not_passed)
+
+    @property
+    def worst_seed(self) -> int:
+        """The seed of the run that is shown, unless another one has the warning of a pass."""
+        return super().worst_seed if self.ok else self.judgement.shown_seed
+
+
+class ShownRun(Summary):
+    """The results of one run, with the checks, findings and verdict of all the runs in its `judgement`."""
+
+    judgement: Judgement
+
+    @cached_property
+    def judged(self) -> Summary:
+        """The summary of all runs."""
+        judged = _JudgedSeeds(
+            self.scenario, self.protocol, self.varied, self.expect, self.command, notices=self.notices
+        )
+        judged.judgement = self.judgement
+        judged.saved_checks = self.judgement.checks
+        judged._checks_of_sweep = self._checks_of_sweep
+        return judged.with_runs([Chunk({"runs": self.judgement.runs})])
+
+    @cached_property
+    def checks(self) -> list[CheckResult]:
+        """The checks over all runs."""
+        return self.judged.checks
+
+    @cached_property
+    def findings(self) -> list[Finding]:
+        """The findings of all runs."""
+        return self.judged.findings
+
+    @cached_property
+    def _remarks(self) -> list[Finding]:
+        return self.judged._remarks
+
+    @property
+    def not_passed(self) -> list[dict[str, Any]]:
+        """Up to ten of the runs that kept the scenario from passing."""
+        return self.judged.not_passed
+
+    @property
+    def worst_seed(self) -> int:
+        """The seed of this run."""
+        return self.judgement.shown_seed
+
+    @property
+    def seeds(self) -> str:
+        """The seeds in words, such as "seed 2 of 1..30"."""
+        return f"seed {self.worst_seed} of {self.judged.seeds.removeprefix('seeds ')}"
+
+    def conclusion(self) -> Conclusion:
+        """Return the verdict on all runs."""
+        return self.judged.conclusion()
+
+    def _describe_evidence(self) -> Iterator[str]:
+        judged = self.judged
+        if self.ok:
+            yield describe_unseen(judged.runs)
+        if self.judgement.left_out:
+            further = format_count(self.judgement.left_out, "further run")
+            yield f"{further} missed a precondition, and did not count."
+
+    def _list_figures(self, verbose: bool) -> list[Block]:
+        judged = self.judged
+        rows = [judged.distribution("election_time", "election time"), judged.distribution("downtime")]
+        parts = []
+        for row in [*rows, judged.downtime_after_end]:
+            worst = row.percentile("max")
+            if worst is not None and worst.value:
+                where = "" if row.runs == judged.runs else f" (in {row.runs:,})"
+                parts.append(f"{row.label} {row.format(row.percentile('p50'))}, {row.format(worst)}{where}")
+        spread = Paragraph(f"Median and worst of {judged.runs:,} runs: {'; '.join(parts)}.")
+        return [*super()._list_figures(verbose), *([spread] if parts else [])]
+
+    def suggest_replay(self, worst: str, position: int = 0) -> Iterator[NextStep]:
+        """Yield how to repeat and explain the run that shows the verdict's reason, if it has one."""
+        if self.main_finding is not None:
+            yield from self.judged.suggest_replay(worst, position)
+
+
+def describe_unseen(runs: int) -> str:
+    """Return a sentence on what so many runs that passed can have missed."""
+    return (
+        f"{runs:,} runs can miss a problem that occurs in up to {format_share(bound_unseen(runs))} of runs."
+    )
