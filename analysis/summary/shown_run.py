@@ -144,7 +144,9 @@ class ShownRun(Summary):
     @property
     def seeds(self) -> str:
         """The seeds in words, such as "seed 2 of 1..30"."""
-        return f"seed {self.worst_seed} of {self.judged.seeds.removeprefix('seeds ')}"
+        first = self.judged._seeds[0]
+        last = first + self.judged.runs + self.judgement.left_out - 1
+        return f"seed {self.worst_seed} of {first}..{last}"
 
     def conclusion(self) -> Conclusion:
         """Return the verdict on all runs."""
@@ -152,7 +154,9 @@ class ShownRun(Summary):
 
     def _describe_evidence(self) -> Iterator[str]:
         judged = self.judged
-        if self.ok:
+        if judged.runs == 1:
+            yield from super()._describe_evidence()
+        elif self.ok:
             yield describe_unseen(judged.runs)
         if self.judgement.left_out:
             further = format_count(self.judgement.left_out, "further run")
@@ -168,7 +172,7 @@ class ShownRun(Summary):
                 where = "" if row.runs == judged.runs else f" (in {row.runs:,})"
                 parts.append(f"{row.label} {row.format(row.percentile('p50'))}, {row.format(worst)}{where}")
         spread = Paragraph(f"Median and worst of {judged.runs:,} runs: {'; '.join(parts)}.")
-        return [*super()._list_figures(verbose), *([spread] if parts else [])]
+        return [*super()._list_figures(verbose), *([spread] if parts and judged.runs > 1 else [])]
 
     def suggest_replay(self, worst: str, position: int = 0) -> Iterator[NextStep]:
         """Yield how to repeat and explain the run that shows the verdict's reason, if it has one."""
@@ -178,6 +182,4 @@ class ShownRun(Summary):
 
 def describe_unseen(runs: int) -> str:
     """Return a sentence on what so many runs that passed can have missed."""
-    return (
-        f"{runs:,} runs can miss a problem that occurs in up to {format_share(bound_unseen(runs))} of runs."
-    )
+    return f"{runs:,} runs can miss a problem that occurs {format_share(bound_unseen(runs))} of the time."

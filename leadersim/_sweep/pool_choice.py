@@ -15,7 +15,7 @@ from leadersim._sweep.dask_pool import DaskPool
 from leadersim._sweep.pools import LocalPool, Pool, choose_jobs
 from leadersim._sweep.user_code import UserCode
 
-SERIAL_S = 2.0
+SERIAL_S = 3.0
 """With fewer CPU seconds of work than this, starting worker processes costs more time than it saves."""
 
 

@@ -186,8 +186,8 @@ def command_line(rounds: int) -> Iterator[Measurement]:
         "python": ("-c", "pass"),
         "libraries": ("-c", "import click, numpy, pydantic.main, rich.console, simpy, yaml"),
         "help": ("-m", "leadersim", "--help"),
-        "short": ("-m", "leadersim", "run", "leader-crash"),
-        "long": ("-m", "leadersim", "run", str(LONG_LEADER_CRASH)),
+        "short": ("-m", "leadersim", "run", "leader-crash", "--seed", "1"),
+        "long": ("-m", "leadersim", "run", str(LONG_LEADER_CRASH), "--seed", "1"),
     }
     turns = Turns(
         {name: partial(_python, *words) for name, words in commands.items()}, rounds, cpu_of_children
@@ -201,7 +201,7 @@ def command_line(rounds: int) -> Iterator[Measurement]:
 
 def check(rounds: int) -> Iterator[Measurement]:
     """CPU time and memory of `leadersim check` on the defaults of four systems, against a run."""
-    run = partial(_python, "-m", "leadersim", "run", "leader-crash")
+    run = partial(_python, "-m", "leadersim", "run", "leader-crash", "--seed", "1")
     run_s = Turns({"run": run}, rounds, cpu_of_children).median("run")
     files = {
         "etcd.conf.yml": "heartbeat-interval: 100\nelection-timeout: 1000",

@@ -58,11 +58,12 @@ def _command(line: str, baselines: tuple[float, float]) -> Interface:
     return Interface(line.replace(" x.yaml", "").replace(" --jobs 1", ""), code, baselines)
 
 
-_ONE_RUN = _command("run x.yaml", (1, 1))
+_ONE_RUN = _command("run x.yaml --seed 1", (1, 1))
 INTERFACES = (
     _ONE_RUN,
-    _command("run x.yaml -o x.md", (1, 1)),
-    _command("run x.yaml -o x.html", (1.65, 1.96)),
+    _command("run x.yaml --jobs 1", (30, 5)),
+    _command("run x.yaml --seed 1 -o x.md", (1, 1)),
+    _command("run x.yaml --seed 1 -o x.html", (1.65, 1.96)),
     _command("run x.yaml --seeds 5 -o saved --jobs 1", (5, 5)),
     _command("report saved -o x.html", (1, 1.96)),
     _command("compare x.yaml --protocol raft,lease --seeds 5 --jobs 1", (20.3, 11.8)),
@@ -83,7 +84,9 @@ def make_scenario(faults: int) -> dict[str, object]:
         "protocol": {"name": "raft", "nodes": 5},
         "network": {"latency": "1ms..5ms", "loss": "0.1%"},
         "workload": {"name": "database-primary", "rate": "5/s"},
-        "faults": [{"at": f"{3 + 20 * i}s", "for": "8s", **kinds[i % 2]} for i in range(faults)],
+        "faults": [
+            {"at": f"{3 + 20 * i}s..{8 + 20 * i}s", "for": "8s", **kinds[i % 2]} for i in range(faults)
+        ],
     }
 
 

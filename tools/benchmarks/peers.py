@@ -62,7 +62,8 @@ def _on_leadersim(work: Work) -> None:
             "warm_up": "0s",
             "protocol": {"name": work.protocol, "nodes": len(programs.NAMES)},
             "network": {"latency": {"uniform": [f"{seconds}s" for seconds in LATENCY_S]}},
-            "faults": [{"at": "1s", "crash": "leader"}] if work.crashes else [],
+            # A fixed time would add a run at another phase, which the peers do not make.
+            "faults": [{"at": "900ms..1100ms", "crash": "leader"}] if work.crashes else [],
         }
     )
     for seed in range(work.runs):

@@ -48,7 +48,7 @@ def test_a_violation_or_a_lack_of_faults_changes_the_conclusion_of_a_quiet_run()
     violation = Violated(8 * S, "log_matching", ("n1",), "entry 3 differs", "")
     untested = ten_seconds(faults=("crash of n2",), random_faults=(0,))._summary
 
-    assert conclusion(ten_seconds()._summary) == "Nothing unsafe happened."
+    assert conclusion(ten_seconds()._summary).startswith("Nothing unsafe happened.")
     assert "Nothing unsafe happened." not in conclusion(ten_seconds(violation)._summary)
     assert (serious_codes(untested), untested.status) == (["fault-missed"], "inconclusive")
 

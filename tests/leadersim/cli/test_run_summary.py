@@ -48,8 +48,7 @@ def test_one_run_shows_its_timeline_its_events_and_then_its_results_even_in_a_pi
         "split brain none",
         "availability 75% (down for 2.0 s of 8.0 s)",
     ]
-    assert lines[-2].startswith("PASSED")
-    assert "--seeds 100" in lines[-1]
+    assert lines[-1].startswith("PASSED")
 
 
 def test_lanes_fill_the_width_and_fit_into_it() -> None:
