@@ -764,7 +764,7 @@ class Scenario(_Scenario):
             start: time of day at which the run starts, so that you can write times such as 14:01:20
             warm_up: how long the cluster runs before time 0, so that it has a leader when faults and measurements begin; auto chooses a length that suits the protocol and differs for each seed (default: auto if the scenario has faults, and otherwise 0s)
             duration: simulated duration of the run
-            seed: seed of all random choices in the run
+            seed: seed of all random choices in a run, and the first of those that `run` and pytest judge
             protocol: the election protocol: a name and its parameters
             workload: the work that the leader does: a name and its parameters
             names: your own names for nodes, such as {n1: billing-a, s2: etcd-2}

@@ -21,8 +21,8 @@ from analysis.summary.summary import NOT_PASSED_MAX, Summary
 
 _KEPT_COLUMNS = (
     "seed", "verdict", "reason", "error", "fencing", "acts_alone",
-    "election_time", "election_time" + AT_LEAST, "downtime", "downtime_after_end", "not_recovered",
-    "longest_outage" + AT_LEAST, "split_brain_incidents", "split_brain_time", "same_term",
+    "election_time", "election_time" + AT_LEAST, "downtime", "downtime_after_end", "outages",
+    "not_recovered", "longest_outage" + AT_LEAST, "split_brain_incidents", "split_brain_time", "same_term",
     "stale_writes", "lost_writes", "rejected_writes",
 )  # fmt: skip
 """The columns of `runs` that the conclusion, the next steps and the line with the medians read."""
@@ -182,4 +182,6 @@ class ShownRun(Summary):
 
 def describe_unseen(runs: int) -> str:
     """Return a sentence on what so many runs that passed can have missed."""
-    return f"{runs:,} runs can miss a problem that occurs {format_share(bound_unseen(runs))} of the time."
+    return (
+        f"{runs:,} runs can miss a problem that affects under {format_share(bound_unseen(runs))} of all runs."
+    )

@@ -80,12 +80,15 @@ def test_what_is_kept_of_the_seeds_gives_the_conclusion_of_their_sweep(name, wor
     whole = leadersim.sweep(scenario, seeds=range(1, 31), jobs=1)._summary
     assert summary.conclusion() == whole.conclusion()
     assert summary.not_passed == whole.not_passed
+    assert summary.ok or [step.label for step in summary.list_steps()] == [
+        step.label for step in whole.list_steps()
+    ]
 
 
 def test_a_pass_shows_the_own_seed_and_says_what_it_can_miss():
     result = judge(make_scenario(LEASE, "4s", CRASH, seed=5))
     assert (result.seed, result.status) == (5, "pass")
-    assert "30 runs can miss a problem that occurs 12% of the time." in " ".join(str(result).split())
+    assert "30 runs can miss a problem that affects under 12% of all runs." in " ".join(str(result).split())
 
 
 def test_the_run_that_is_shown_has_the_problem_that_the_verdict_names():
@@ -119,6 +122,12 @@ def test_a_percentile_gets_seeds_until_enough_of_them_have_a_value(monkeypatch):
     result = judge(UNLUCKY, expect="{failover_time.p50: < 3s}")
     assert result.status == "pass"
     assert 13 <= len(seeds_of(result)) <= 30
+
+
+def test_a_failed_percentile_leads_to_a_slow_run(monkeypatch):
+    monkeypatch.setattr(judging, "EVENTS", 1)
+    result = judge(make_scenario(LEASE, "4s", CRASH, expect={"failover_time.p50": "< 1s"}))
+    assert [step.label for step in result._summary.list_steps()] == ["why"]
 
 
 def test_a_required_problem_is_one_run():
