@@ -178,6 +178,6 @@ def test_the_failover_of_each_protocol_takes_the_calculated_time(protocol: str) 
 
 
 def test_a_session_of_the_lesson_expires_within_a_tick_of_its_timeout() -> None:
-    """That is 4 s after the last ping, rounded up to a tick of 2 s. The range covers all times between pings."""
+    """That is 4 s after the last ping, rounded up to a tick of 2 s, wherever the crash falls."""
     overrides = {"faults.0.at": "5s..6.4s", "expect.election_time": "[2.6s, 6.1s]"}
     assert leadersim.sweep("02-zookeeper", seeds=30, overrides=overrides)
