@@ -1,7 +1,8 @@
 """The one run of a comparison that its findings, its page and its commands all point to."""
 
-from analysis.checks import rank_check, rank_of
 from analysis.summary.summary import Summary
+from analysis.verdict.check import rank_of
+from analysis.verdict.many_runs import rank_check
 
 
 def rank_worst_run(summary: Summary) -> tuple[object, ...]:

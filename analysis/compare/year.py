@@ -10,7 +10,6 @@ from statistics import fmean
 from textwrap import fill
 from typing import Any, NamedTuple
 
-from analysis.checks import check_notice, decide, judge_notice
 from analysis.compare.cases import Scenarios
 from analysis.compare.dimensions import describe_configurations, dimensions, find_varied_dimensions
 from analysis.confidence import bound_share
@@ -21,6 +20,7 @@ from analysis.render import Alarming, Block, Column, Finding, Paragraph, Section
 from analysis.summary.figures import availability_title
 from analysis.summary.summary import Summary
 from analysis.summary.varied import flatten_settings
+from analysis.verdict.check import check_notice, decide, judge_notice
 from sim.trace.records import YEAR_S
 from sim.trace.wording import join_words
 

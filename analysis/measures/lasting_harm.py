@@ -7,19 +7,16 @@ The harm in the steady half goes on for the rest of the scenario's `lasts`. So a
 outage counts in full. `analysis.compare.year` adds up the runs.
 """
 
-from math import ceil
-
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import Row
 from analysis.measures.facts import Facts
 from analysis.measures.fault_history import FaultSpan
+from analysis.measures.startup import measure_delay_s
 from analysis.measures.timeline import Interval, overlap_ns
-from analysis.measures.uncertainty import measure_delay_s
-from analysis.measures.untested_phases import find_untested_phases
 from protocols.api import SECOND
 
 _COLUMNS = (
-    "yearly_downtime", "yearly_split_brain", "yearly_exposure", "year_gap", "misses_leader",
+    "yearly_downtime", "yearly_split_brain", "yearly_exposure", "misses_leader",
     "quiet_time", "quiet_downtime", "quiet_split_brain", "watch_length", "may_fail_by_chance",
 )  # fmt: skip
 
@@ -28,10 +25,9 @@ def measure_for_year(facts: Facts) -> Row:
     """Return the columns of `runs` for a year. They are None if the run has faults, but no `occurs`."""
     start = facts.start
     row: Row = dict.fromkeys(_COLUMNS)
-    if start.faults and not start.incidents_per_year:
+    if not counts_for_year(facts):
         return row
-    spans = [span for span in facts.faults if not (span.start.missed or span.is_repair)]
-    row["year_gap"] = _find_gap(facts, spans)
+    spans = list_incident(facts)
     if start.incidents_per_year:
         row |= _measure_incident(facts, spans)
     if start.faults or not start.incidents_per_year:  # otherwise its settings are the incident
@@ -39,9 +35,19 @@ def measure_for_year(facts: Facts) -> Row:
     return row
 
 
+def counts_for_year(facts: Facts) -> bool:
+    """Return whether a run is an incident with `occurs`, or else stands for the time without faults."""
+    return bool(facts.start.incidents_per_year) or not facts.start.faults
+
+
+def list_incident(facts: Facts) -> list[FaultSpan]:
+    """Return the faults that have struck, without their repairs."""
+    return [span for span in facts.faults if not (span.start.missed or span.is_repair)]
+
+
 def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
     start = facts.start
-    from_ns, to_ns = _find_time_in_effect(facts, spans)
+    from_ns, to_ns = find_time_in_effect(facts, spans)
     downtime_s = (facts.availability.downtime_ns + facts.downtime_after_end_ns) / SECOND
     downtime_s += measure_delay_s(facts)
     split_s = _measure_split_brain_ns(facts, 0, facts.duration_ns) / SECOND
@@ -87,82 +93,18 @@ def _measure_split_brain_ns(facts: Facts, from_ns: int, to_ns: int) -> int:
     return overlap_ns([(each.from_ns, each.to_ns) for each in facts.split_brain], from_ns, to_ns)
 
 
-def _find_time_in_effect(facts: Facts, spans: list[FaultSpan]) -> Interval:
+def find_time_in_effect(facts: Facts, spans: list[FaultSpan]) -> Interval:
     """Return when all faults were in effect together. Without faults, that is the whole period."""
     if not spans:
         return facts.availability.from_ns, facts.availability.to_ns
     from_ns = spans[-1].from_ns
-    ends_ns = [end_ns for span in spans if (end_ns := _find_end_ns(facts, span)) is not None]
+    ends_ns = [end_ns for span in spans if (end_ns := find_end_ns(facts, span)) is not None]
     return from_ns, max(from_ns, min(ends_ns, default=facts.duration_ns))
 
 
-def _find_end_ns(facts: Facts, span: FaultSpan) -> int | None:
+def find_end_ns(facts: Facts, span: FaultSpan) -> int | None:
     """Return when a fault ended, or a process that it hit came back. None means that its effect stayed."""
     ends_ns = [hit.to_ns for hit in facts.interruptions_by(span.start) if hit.to_ns is not None]
     if span.was_undone:
         ends_ns.append(span.to_ns)
     return min(ends_ns, default=None)
-
-
-def _find_gap(facts: Facts, spans: list[FaultSpan]) -> str:
-    """Return why the scenario may cost more than this run shows, as words that follow its name, or ""."""
-    start = facts.start
-    from_ns, to_ns = _find_time_in_effect(facts, spans)
-    needed_ns = min(2 * start.settling_ns, start.lasts_ns)
-    remedy = "end its faults within the run, with `for`"
-    if not start.lasts_ns:
-        remedy += ", and state their real length in `lasts`"
-    if to_ns - from_ns < needed_ns:
-        gap = f"needs all its faults in effect for {ceil(needed_ns / SECOND)}s, to show their lasting harm"
-        return gap + ("; give faults of other lengths or times a scenario each" if len(spans) > 1 else "")
-    if facts.was_stopped or (spans and facts.duration_ns < facts.timeline.faults_changed_ns + start.watch_ns):
-        return "is stopped before its faults have shown all their harm"
-    if facts.ends_in_outage or facts.ends_in_split_brain or _has_late_harm(facts, spans):
-        return "still does harm when a run ends" + (f"; {remedy}" if spans else "")
-    if _misses_repair(facts, spans):
-        return f"does not show what the end of its faults costs; {remedy}"
-    if advice := _advise_on_phase(facts, spans):
-        return f"may hit every seed at the same point between two renewals; try {advice}"
-    if facts.may_miss_outages:
-        return "needs a workload with enough requests to show its harm"
-    if hiding := [limitation.name for limitation in facts.end.deviations if limitation.hides]:
-        return f"meets a limitation of the model that can hide downtime ({hiding[0]}); see its warning"
-    return ""
-
-
-def _has_late_harm(facts: Facts, spans: list[FaultSpan]) -> bool:
-    """Return whether a fault that never ended still caused downtime long after it began, without `lasts`."""
-    start = facts.start
-    is_over = spans and all(_find_end_ns(facts, span) is not None for span in spans)
-    has_not_struck = start.faults and not spans  # as a random fault may not
-    if is_over or has_not_struck or start.lasts_ns or not start.incidents_per_year:
-        return False
-    changed_ns = facts.timeline.faults_changed_ns
-    late_ns = changed_ns + max(start.watch_ns, (facts.duration_ns - changed_ns) // 2) if spans else 0
-    return measure_downtime_ns(facts.timeline, late_ns, facts.duration_ns) > 0
-
-
-def _misses_repair(facts: Facts, spans: list[FaultSpan]) -> bool:
-    """Return whether a fault ends in reality, but not in the run.
-
-    A node that was cut off for an hour may depose the leader when it returns. One that was down has no timer
-    running, and joins like a new one.
-    """
-    if not (facts.start.lasts_ns or facts.end.last_repair_ns):
-        return False
-    lasting = [span for span in spans if not span.start.at_once and span.start.category != "crash"]
-    return any(_find_end_ns(facts, span) is None for span in lasting)
-
-
-def _advise_on_phase(facts: Facts, spans: list[FaultSpan]) -> str:
-    """Return the setting that would vary a fault whose cost depends on the time of the last renewal."""
-    for phase in find_untested_phases(facts, "downtime", 0):
-        if phase.worst:
-            return phase.advice
-    # A pause of 1.5 s outlasts a lease of 2 s only if it begins shortly before a renewal.
-    advice = dict(facts.start.aligned_faults)
-    for span in spans:
-        is_brief = span.was_undone and span.to_ns - span.from_ns < facts.start.timeout_ns
-        if is_brief and span.start.fault in advice and facts.reaches_leader(span):
-            return advice[span.start.fault]
-    return ""

@@ -2,7 +2,7 @@
 
 A result object, such as a `Summary`, builds an `Answer` from blocks, findings and a conclusion. Findings are
 worded in `catalogue.yaml`. `terminal`, `markdown` and `html` render it, and `Answer.as_dict` gives its JSON.
-Nothing reads the text back: only the checks in `analysis.checks` decide a verdict.
+Nothing reads the text back: only the checks in `analysis.verdict` decide a verdict.
 """
 
 from analysis.render.blocks import Alarming, Block, Code, Column, Lanes, Paragraph, Plot, Section, Table

@@ -8,7 +8,6 @@ from collections.abc import Iterator, Sequence
 from dataclasses import dataclass
 from operator import attrgetter
 
-from analysis.checks import check_zero
 from analysis.formatting import (
     capitalise,
     format_count,
@@ -40,6 +39,7 @@ from analysis.summary.events import events_table
 from analysis.summary.run_findings import ANOMALY_CODES
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import IF_INTENDED, TO_DECIDE
+from analysis.verdict.conditions import check_zero
 from sim.trace.wording import join_words
 
 _EVENTS_MAX = 12

@@ -8,7 +8,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.checks import check_run
 from analysis.measures.columns import (
     AT_LEAST,
     CHECKS,
@@ -31,6 +30,7 @@ from analysis.summary.runs import TABLES
 from analysis.summary.shown_run import Judgement, ShownRun
 from analysis.summary.summary import Summary, suggest_fix
 from analysis.summary.verdict import HasVerdict, Verdict
+from analysis.verdict.one_run import check_run
 from sim.interface import one_call
 from sim.trace.expectation import Expectation
 from sim.trace.records import (

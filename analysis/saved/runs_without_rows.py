@@ -8,10 +8,10 @@ import json
 from collections.abc import Mapping, Sequence
 from typing import Any
 
-from analysis.checks import CheckResult, verdict_of
 from analysis.measures.columns import AT_LEAST, Row, Rows
 from analysis.measures.metrics import METRICS
 from analysis.summary.rows import parse_checks, write_checks
+from analysis.verdict.check import CheckResult, verdict_of
 from sim.trace.expectation import Expectation
 
 _FINDINGS_OF_A_SUMMARY = (

@@ -7,11 +7,12 @@ a pause of 1 ms can hide a real bug. A reader who is told how long the pause was
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
-from analysis.checks import CheckResult, fails_because_of, fails_by_default
 from analysis.formatting import format_duration, format_value
 from analysis.grouping import group_by
 from analysis.measures.facts import Facts
 from analysis.render.finding import EXCUSED, Finding
+from analysis.verdict.check import CheckResult
+from analysis.verdict.problems import fails_because_of, fails_by_default
 from sim.trace.records import BrokenAssumption, Paused, Violated
 
 _NOUNS = {"exclusive_leadership": "stepping down late", "stale_write": "a stale write"}

@@ -6,7 +6,6 @@
 from collections.abc import Iterator, Sequence
 from operator import attrgetter
 
-from analysis.checks import OUTCOMES, CheckResult, verdict_of
 from analysis.formatting import format_instant, format_seconds, format_value
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
@@ -18,6 +17,7 @@ from analysis.measures.outages import find_ongoing_outage_ns
 from analysis.render import Severity
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from analysis.summary.excuses import find_excused_violations
+from analysis.verdict.check import OUTCOMES, CheckResult, verdict_of
 from protocols.api import SECOND
 from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (

@@ -10,7 +10,6 @@ from functools import cached_property
 from itertools import islice
 from typing import Any
 
-from analysis.checks import CheckResult
 from analysis.confidence import bound_unseen
 from analysis.formatting import format_count, format_share
 from analysis.measures.columns import AT_LEAST, Row
@@ -18,6 +17,7 @@ from analysis.render import Block, Conclusion, Finding, NextStep, Paragraph
 from analysis.summary.chunks import Chunk
 from analysis.summary.rows import checks_in
 from analysis.summary.summary import NOT_PASSED_MAX, Summary
+from analysis.verdict.check import CheckResult
 
 _KEPT_COLUMNS = (
     "seed", "verdict", "reason", "error", "fencing", "acts_alone",

@@ -1,11 +1,11 @@
-"""What has a verdict. `analysis.checks` has the rules."""
+"""What has a verdict. `analysis.verdict` has the rules."""
 
 import sys
 from dataclasses import dataclass
 from typing import Protocol
 
-from analysis.checks import ACCEPTED, CheckResult
 from analysis.render import Finding
+from analysis.verdict.check import ACCEPTED, CheckResult
 from sim.trace.records import Violated
 
 

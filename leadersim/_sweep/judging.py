@@ -8,13 +8,14 @@ from collections.abc import Callable, Iterator
 from contextlib import closing
 from dataclasses import replace
 
-from analysis.checks import expects_problem, misses_only_precondition
 from analysis.results.result import Result
 from analysis.summary.chunks import Chunk
 from analysis.summary.rows import checks_in
 from analysis.summary.runs import TABLES
 from analysis.summary.shown_run import Judgement
 from analysis.summary.summary import Summary, find_fix
+from analysis.verdict.one_run import misses_only_precondition
+from analysis.verdict.problems import expects_problem
 from leadersim._run.excuses import report_excuses_in_test
 from leadersim._sweep.planning import SweepPlan, plan, run_sweep
 from sim.faults.reach import may_miss_leader

@@ -6,11 +6,12 @@ from typing import Any
 
 import pytest
 
-from analysis.checks import CheckResult, Outcome, check_percentile
 from analysis.measures.metrics import Metrics
 from analysis.results.gathering import gather
 from analysis.results.result import Result
 from analysis.summary.verdict import Verdict
+from analysis.verdict.check import CheckResult, Outcome
+from analysis.verdict.many_runs import check_percentile
 from leadersim._run.loading import from_dict
 from sim.trace.expectation import Expectation
 from sim.trace.records import (

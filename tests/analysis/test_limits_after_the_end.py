@@ -5,7 +5,7 @@ import re
 import pytest
 
 import leadersim
-from analysis.checks import CheckResult
+from analysis.verdict.check import CheckResult
 from tests.support.runs import Entry, make_scenario, run
 from tests.support.verdicts import list_expected
 

@@ -5,9 +5,9 @@ from pathlib import Path
 
 import pytest
 
-from analysis.checks import CheckResult
 from analysis.saved import sweeps, traces
 from analysis.saved.migrations import ADDED_FIELDS, CHECK_BY_POSITION, DROPPED, FORMER_KINDS
+from analysis.verdict.check import CheckResult
 from tests.support.saved_samples import RELEASES, list_names
 
 each_release = pytest.mark.parametrize("release", RELEASES, ids=lambda path: path.name)

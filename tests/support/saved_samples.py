@@ -14,11 +14,11 @@ from string import Formatter
 from typing import Any
 
 import leadersim
-from analysis.checks import CheckResult
 from analysis.measures.columns import stored_columns
 from analysis.render.catalogue import catalogue
 from analysis.saved import runs
 from analysis.saved.parts import STORED
+from analysis.verdict.check import CheckResult
 from leadersim._cli import status
 from leadersim._sweep import plan
 from sim.interface import Argument

@@ -4,11 +4,11 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any
 
-from analysis.checks import check_run
 from analysis.summary.chunks import Chunk
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
+from analysis.verdict.one_run import check_run
 from leadersim import Result
 from sim.trace.records import (
     Record,

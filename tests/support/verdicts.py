@@ -1,8 +1,8 @@
 """Short forms of what the checks of a run say."""
 
-from analysis.checks import CheckResult
 from analysis.summary.run_findings import explain_check
 from analysis.summary.verdict import Verdict
+from analysis.verdict.check import CheckResult
 from sim.trace.expectation import VIOLATION_PREFIX
 
 

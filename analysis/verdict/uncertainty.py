@@ -7,29 +7,35 @@
 `analysis.checks` leaves an expectation unknown if it holds for the observed value, but not for the worst one.
 """
 
-from collections.abc import Iterable, Iterator, Mapping, Sequence
-from math import ceil, inf
+from collections.abc import Iterator, Mapping
+from math import inf
 from typing import NamedTuple
 
 from analysis.measures import linearizability
 from analysis.measures.distribution import Observed
 from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
 from analysis.measures.facts import Facts
-from analysis.measures.late_writes import find_isolations, was_replaced_while_absent
-from analysis.measures.metrics import ANOMALY_PREFIX, METRICS, Metrics
-from analysis.measures.timeline import overlap_ns
-from analysis.measures.untested_phases import find_untested_phases
+from analysis.measures.late_writes import was_replaced_while_absent
+from analysis.measures.metrics import (
+    ANOMALY_PREFIX,
+    METRICS,
+    Metrics,
+)
+from analysis.measures.startup import measure_delay_s
+from analysis.verdict.fixes import (
+    NO_FIX,
+    Fix,
+    add_requests,
+    lengthen,
+    let_old_leader_return,
+    shorten_isolations,
+)
+from analysis.verdict.untested_phases import find_untested_phases
 from protocols.api import SECOND
-from protocols.common.tcp import ORPHAN_RETRY_LIMIT
 from sim.trace.records import ReadsChecked
 
-Fix = Mapping[str, str | int | list[str]]
-"""Values for a scenario by their paths, as `--set` takes them. A number is of seconds, or else of `seeds`."""
-NO_FIX: Fix = {}
 NOTHING_TO_TIME = "nothing-to-time"
 UNTESTED_PHASE = "untested-phase"
-EXPECT_NOT_RECOVERED = "expect.not_recovered"
-
 _WORST_SERVICE = {"outages": inf, "longest_outage": inf, "downtime": inf, "availability": 0}
 """The metrics of the service that clients received, each with its worst possible value."""
 _PROBLEMS_OF_A_STORE = ("stale_writes", "lost_writes")
@@ -67,7 +73,7 @@ def find_uncertainties(
     if name == "stale_reads" and obstacles:
         yield Uncertainty("reads-not-checked", fields={"reason": obstacles[0]})
     elif observed.censored:
-        yield Uncertainty("expectation-undecided", fix=_lengthen(facts, threshold))
+        yield Uncertainty("expectation-undecided", fix=lengthen(facts, threshold))
     if name in _WORST_SERVICE:
         yield from _find_unseen_downtime(facts, name, value)
     yield from _find_unseen_waits(facts, name, value)
@@ -80,10 +86,10 @@ def find_uncertainties(
     is_of_exclusion = name in _COUNTS_OF_EXCLUSION and "exclusive_leadership" in facts.end.checked
     is_of_split_brain = name in METRICS and METRICS[name].grows_in_split_brain
     if facts.timeline.paused_leaders and (is_of_workload or is_of_exclusion or is_of_split_brain):
-        yield Uncertainty("ended-too-early", fix=_let_old_leader_return(facts), fields={})
+        yield Uncertainty("ended-too-early", fix=let_old_leader_return(facts), fields={})
     if is_of_workload and value and facts.ends_in_split_brain and not facts.start.has_fenced_store:
         so_far_s = (facts.duration_ns - facts.split_brain[-1].from_ns) / SECOND
-        yield Uncertainty("harm-unfinished", fix=_lengthen(facts, 2 * so_far_s * threshold / value))
+        yield Uncertainty("harm-unfinished", fix=lengthen(facts, 2 * so_far_s * threshold / value))
     if is_of_workload and facts.start.resources:
         yield from _find_unseen_writes(metrics, value)
     if is_anomaly:
@@ -99,9 +105,9 @@ def _find_unfinished(facts: Facts, name: str, value: float, threshold: float) ->
     if facts.ends_in_outage:
         code = "expectation-undecided" if facts.was_stopped else "downtime-unfinished"
         further_s = threshold if name == "downtime" else 0
-        yield Uncertainty(code, _GROWS_IN_OUTAGE[name], _lengthen(facts, further_s))
+        yield Uncertainty(code, _GROWS_IN_OUTAGE[name], lengthen(facts, further_s))
     elif facts.downtime_after_end_ns and name not in ("downtime", "availability"):  # those include it
-        yield Uncertainty("downtime-unfinished", _extrapolate(facts, name, value), _lengthen(facts, 0))
+        yield Uncertainty("downtime-unfinished", _extrapolate(facts, name, value), lengthen(facts, 0))
 
 
 def _extrapolate(facts: Facts, name: str, value: float) -> float:
@@ -126,7 +132,7 @@ def _find_unseen_downtime(facts: Facts, name: str, value: float) -> Iterator[Unc
         }
         yield Uncertainty("startup-not-counted", with_delay_as_outage[name], {"warm_up": "auto"})
     if facts.may_miss_outages:
-        yield Uncertainty("needs-workload", _WORST_SERVICE[name], _add_requests(facts))
+        yield Uncertainty("needs-workload", _WORST_SERVICE[name], add_requests(facts))
 
 
 def _find_unseen_waits(facts: Facts, name: str, value: float) -> Iterator[Uncertainty]:
@@ -138,7 +144,7 @@ def _find_unseen_waits(facts: Facts, name: str, value: float) -> Iterator[Uncert
     if name not in TIMES_OF_REPLACEMENT or not facts.may_miss_outages:
         return
     if facts.start.needs_replicas_to_write and not facts.has_workload:
-        yield Uncertainty("needs-workload", fix=_add_requests(facts))  # a new primary may confirm no write
+        yield Uncertainty("needs-workload", fix=add_requests(facts))  # a new primary may confirm no write
     for span in facts.unseen_faults:
         during = [
             change
@@ -149,7 +155,7 @@ def _find_unseen_waits(facts: Facts, name: str, value: float) -> Iterator[Uncert
             continue
         from_ns = min([span.from_ns, *(change.onset_ns for change in during)])
         to_ns = max([span.to_ns, *(change.to_ns for change in during)])
-        yield Uncertainty("needs-workload", max(value, (to_ns - from_ns) / SECOND), _add_requests(facts))
+        yield Uncertainty("needs-workload", max(value, (to_ns - from_ns) / SECOND), add_requests(facts))
 
 
 def _has_abandoned_handover(facts: Facts) -> bool:
@@ -175,7 +181,7 @@ def _has_abandoned_handover(facts: Facts) -> bool:
 def _find_unseen_writes(metrics: Metrics, value: float) -> Iterator[Uncertainty]:
     facts = metrics.facts
     if count := metrics["at_end.pending_writes"]:
-        yield Uncertainty("stale-writes-pending", fix=_let_old_leader_return(facts), fields={"count": count})
+        yield Uncertainty("stale-writes-pending", fix=let_old_leader_return(facts), fields={"count": count})
     if value:
         return
     if not (metrics["accepted_writes"] or metrics["rejected_writes"]):
@@ -184,7 +190,7 @@ def _find_unseen_writes(metrics: Metrics, value: float) -> Iterator[Uncertainty]
         longest_work = facts.start.longest_work
         work = {"workload.work": longest_work} if longest_work else {}
         yield Uncertainty(
-            "spared-by-timing", fix={**work, **_shorten_isolations(facts), "seeds": 20}, fields={}
+            "spared-by-timing", fix={**work, **shorten_isolations(facts), "seeds": 20}, fields={}
         )
 
 
@@ -203,9 +209,6 @@ def _find_untested_drift(facts: Facts, name: str, value: float) -> Iterator[Unce
         yield Uncertainty("needs-fast-leader", inf, {f"faults.{index}.node": "leader"})
 
 
-# Metrics without a value ----------------------------------------------------------------------------
-
-
 def explain_unmeasured(facts: Facts, name: str) -> Uncertainty:
     """Return why a run has no value for a metric."""
     if name == linearizability.METRIC and isinstance(facts.client_history, linearizability.Undecided):
@@ -219,7 +222,7 @@ def explain_unmeasured(facts: Facts, name: str) -> Uncertainty:
     if name == "stale_writes" and not (facts.has_workload or facts.start.replication):
         return Uncertainty("expectation-undecided", fix={"workload": "external-store"})
     if name in ("lost_writes", "failed_writes") and not facts.has_workload:
-        return Uncertainty("expectation-undecided", fix=_add_requests(facts))
+        return Uncertainty("expectation-undecided", fix=add_requests(facts))
     return Uncertainty("expectation-undecided")
 
 
@@ -231,126 +234,5 @@ def question_survival(metrics: Metrics, name: str) -> Uncertainty | None:
     idle = dict(facts.end.idle_faults)
     was_reached = any(facts.reaches_leader(span) for span in facts.faults if span.start.fault not in idle)
     if facts.may_miss_outages and (was_reached or facts.unseen_faults):
-        return Uncertainty("needs-workload", fix=_add_requests(facts))
+        return Uncertainty("needs-workload", fix=add_requests(facts))
     return None if was_reached else explain_unmeasured(facts, name)
-
-
-# What would decide a check --------------------------------------------------------------------------
-
-
-def state_recovery(facts: Facts) -> Fix:
-    """Return the expectation that says whether a run may end in its outage.
-
-    If no election is possible, no protocol could recover, so the scenario should expect the outage. Otherwise
-    the protocol should have recovered, and the scenario should require that.
-    """
-    is_impossible = facts.timeline.ends_in(facts.timeline.blocked) and not facts.was_stopped
-    return {EXPECT_NOT_RECOVERED: "1" if is_impossible else "0"}
-
-
-def decide_recovery(facts: Facts) -> Fix:
-    """Return what decides a run that ended in an outage. To end a fault sooner would change the question."""
-    expectation = state_recovery(facts)
-    if facts.was_stopped or not facts.end.last_repair_ns:
-        return expectation
-    longer: Fix = {"duration": ceil(facts.end.last_repair_ns / SECOND)}
-    # Of several faults, the one that causes the outage may be permanent, and waiting alone would not decide.
-    return {**longer, **expectation} if len(_find_lasting_faults(facts)) > 1 else longer
-
-
-def _let_old_leader_return(facts: Facts) -> Fix:
-    """Return what ends the faults once the successor has written, and before TCP gives an old write up."""
-    replaced_ns = max((change.to_ns for change in facts.leader_changes), default=facts.duration_ns)
-    end_ns = replaced_ns + 2 * facts.start.client_timeout_ns
-    return {
-        f"faults.{fault}.for": max(1, ceil((end_ns - from_ns) / SECOND))
-        for fault, from_ns in _find_lasting_faults(facts).items()
-    }
-
-
-def _shorten_isolations(facts: Facts) -> Fix:
-    """Return what reconnects a replaced leader to its store while TCP is still retransmitting its writes."""
-    last_retransmission_ns = ORPHAN_RETRY_LIMIT // 2
-    fix = {}
-    for isolation in find_isolations(facts):
-        length_ns = isolation.replaced_ns + 2 * facts.start.client_timeout_ns - isolation.from_ns
-        if not length_ns < last_retransmission_ns < isolation.to_ns - isolation.from_ns:
-            continue
-        for span in facts.faults:
-            cuts_links = span.start.category == "partition" or bool(span.start.isolated)
-            if cuts_links and span.from_ns == isolation.from_ns:
-                fix[f"faults.{span.start.fault}.for"] = ceil(length_ns / SECOND)
-    return fix
-
-
-def _find_lasting_faults(facts: Facts) -> dict[int, int]:
-    """Return when each fault that outlasted a run began, by its index."""
-    begun_ns: dict[int, int] = {}
-    for span in facts.faults:
-        fault = span.start
-        hits = facts.interruptions_by(fault)
-        was_restarted = bool(hits) and all(hit.to_ns is not None for hit in hits)
-        is_over = span.was_undone or was_restarted or fault.at_once or fault.missed
-        if not is_over and fault.fault < len(facts.start.faults):  # `liveness:` has faults without an entry
-            begun_ns.setdefault(fault.fault, span.from_ns)
-    return begun_ns
-
-
-def let_occur(facts: Facts, fault: int, with_threshold: Sequence[str]) -> Fix:
-    """Return what gives a random fault its chance: five occurrences in a run, or else more runs."""
-    if with_threshold:  # a threshold on availability, say, is meant for the stated rate
-        return {"seeds": 100}
-    return {f"faults.{fault}.rate": f"{ceil(5 * 3600 * SECOND / facts.start.duration_ns)}/h"}
-
-
-def _lengthen(facts: Facts, by_s: float) -> Fix:
-    return {} if facts.was_stopped else {"duration": ceil(facts.duration_ns / SECOND + by_s)}
-
-
-def _add_requests(facts: Facts) -> Fix:
-    if not facts.has_workload:
-        return {"workload": "database-primary"}
-    return {"workload.rate": "100/s"} if facts.run.tally.ended else {}
-
-
-def combine_fixes(fixes: Iterable[Fix]) -> Fix:
-    """Return one fix that serves for all of these.
-
-    >>> combine_fixes([{"duration": 40, "accept": ["a"]}, {"duration": 35, "accept": ["b"]}])
-    {'duration': 40, 'accept': ['a', 'b']}
-    """
-    combined: dict[str, str | int | list[str]] = {}
-    for fix in fixes:
-        for path, value in fix.items():
-            earlier = combined.setdefault(path, value)
-            if isinstance(value, int) and isinstance(earlier, int):
-                combined[path] = max(earlier, value)
-            elif isinstance(value, list) and isinstance(earlier, list):
-                combined[path] = sorted({*earlier, *value})
-            elif path == EXPECT_NOT_RECOVERED and value != earlier:
-                # To allow the outage would also excuse the runs that could have recovered.
-                combined[path] = "0"
-    if "duration" in combined:  # to end a fault as well would hide what the longer run is meant to show
-        return {path: value for path, value in combined.items() if not path.endswith(".for")}
-    return combined
-
-
-# The edges of the period ----------------------------------------------------------------------------
-
-
-def measure_delay_s(facts: Facts) -> float:
-    """Return the wait for the first leader if a fault or the network has prolonged it, and otherwise 0."""
-    return facts.availability.from_ns / SECOND if _was_delayed(facts) else 0.0
-
-
-def _was_delayed(facts: Facts) -> bool:
-    """Return whether the first leader had to wait for a fault or the network."""
-    first_ns = facts.availability.from_ns
-    start = facts.start
-    early = [span for span in facts.faults if span.from_ns < first_ns and not span.start.missed]
-    if not (early or start.has_adverse_settings):
-        return False
-    if any(span.was_undone and span.to_ns <= first_ns for span in early):
-        return True
-    was_blocked = overlap_ns(facts.timeline.blocked, 0, first_ns) > 0
-    return was_blocked or first_ns > min(start.recovery_bound_ns, start.duration_ns // 3)
