@@ -1,11 +1,16 @@
 """Paths as saved results and reports have them. These are passed on, so they hide their author's folders."""
 
 import os
+import re
 from collections.abc import Collection, Mapping
 from pathlib import Path
 from typing import Any
 
 from sim.shell import path_argument
+
+_ABSOLUTE_PATH = re.compile(
+    r"""["']((?:/|[A-Z]:\\)[^"'\n]+)["']|(?<![\w:/.~])((?:/|[A-Z]:\\)[^\s"',;:()]+)"""
+)
 
 
 def make_portable(path: str, others: Collection[str] = ()) -> str:
@@ -28,6 +33,19 @@ def make_portable(path: str, others: Collection[str] = ()) -> str:
             while not is_same_file and other.parts[-kept:] == given.parts[-kept:]:
                 kept += 1
     return path_argument(Path(*given.parts[-kept:]).as_posix())
+
+
+def hide_folders(text: str) -> str:
+    """Return the text of an exception with its absolute paths made portable.
+
+    Only those count whose first two folders exist, so that the path of a znode or a key stays as it is.
+    """
+    paths = []
+    for quoted, bare in _ABSOLUTE_PATH.findall(text):
+        path = quoted or bare
+        if len(Path(path).parts) > 2 and os.path.exists(Path(*Path(path).parts[:3])):
+            paths.append(path)
+    return str(replace_paths(text, paths))
 
 
 def hide_home(path: str) -> str:

@@ -17,16 +17,26 @@ from analysis.formatting import format_value
 from analysis.grouping import group_by
 from analysis.measures.columns import Row
 from analysis.render import Alarming, Block, Column, Finding, Paragraph, Section, Table, format_verdict
+from analysis.render.catalogue import catalogue
 from analysis.summary.figures import availability_title
-from analysis.summary.summary import Summary
+from analysis.summary.summary import Summary, format_fix
 from analysis.summary.varied import flatten_settings
 from analysis.verdict.check import check_notice, decide, judge_notice
+from analysis.verdict.doubt import Doubt
+from analysis.verdict.phase_doubts import SHARED_TIMING, UNTESTED_PHASE
 from sim.trace.records import YEAR_S
 from sim.trace.wording import join_words
 
 QUIET = "time without faults"
 _SURROUNDINGS = ("network", "clocks", "disk", "nodes")
 """The keys of a scenario that can cause an outage without any fault."""
+
+
+class Gap(NamedTuple):
+    """Why a design may cost more than its runs show."""
+
+    reason: str  # a clause
+    doubt: str = ""  # the code of the doubt behind it, unless it concerns only a year
 
 
 class Year(NamedTuple):
@@ -38,7 +48,7 @@ class Year(NamedTuple):
     downtime: float
     downtime_high: float  # its upper confidence limit, which covers only the choice of seeds
     split_brain_time: float
-    gaps: Sequence[str]
+    gaps: Sequence[Gap]
 
     def as_row(self) -> Row:
         """Return its columns in `Sweep.year`. A lower bound must not pass for a total."""
@@ -53,7 +63,7 @@ class Year(NamedTuple):
             "verdict": self.verdict,
             **(dict.fromkeys(totals) if self.gaps else totals),
             "largest_cause": largest if self.downtime and not self.gaps else "",
-            "gaps": "; ".join(self.gaps),
+            "gaps": "; ".join(gap.reason for gap in self.gaps),
             "causes": dict(self.downtimes),
         }
 
@@ -72,9 +82,9 @@ def list_years(summaries: Sequence[Summary], scenarios: Scenarios, notices: Sequ
     for design in group_by(summaries, lambda summary: (summary.protocol, *summary.varied.items())).values():
         values = {summary: scenarios.get(summary, {}) for summary in design}
         missing = [notice for notice in notices if _lacks_runs(design[0], notice)]
-        gaps = [f"{name} was not run" for name in names if all(each.scenario != name for each in design)]
+        gaps = [Gap(f"{name} was not run") for name in names if all(each.scenario != name for each in design)]
         if missing:
-            gaps.append("some runs are missing")
+            gaps.append(Gap("some runs are missing"))
         gaps += _find_gaps(values)
         verdicts = [summary.status for summary in design] + [judge_notice(each.code) for each in missing]
         years.append(_add_up(values, decide(verdicts), list(dict.fromkeys(gaps))))
@@ -88,7 +98,7 @@ def _lacks_runs(summary: Summary, notice: Finding) -> bool:
     return has_settings and has_protocol and bool(check_notice(notice.code, notice.fields))
 
 
-def _add_up(design: Scenarios, verdict: str, gaps: Sequence[str]) -> Year:
+def _add_up(design: Scenarios, verdict: str, gaps: Sequence[Gap]) -> Year:
     incidents = [summary for summary in design if summary.values("yearly_downtime")]
     downtimes = dict.fromkeys([*(summary.scenario for summary in incidents), QUIET], 0.0)
     split_s = 0.0
@@ -140,16 +150,16 @@ def _bound_quiet_downtime(summary: Summary) -> float:
     return bound_share(share, _sum(summary, "quiet_time") / (summary.setting("watch_length") or 1))
 
 
-def _find_gaps(design: Scenarios) -> Iterator[str]:
-    """Yield why a design may cost more than its runs show, as clauses."""
+def _find_gaps(design: Scenarios) -> Iterator[Gap]:
+    """Yield why a design may cost more than its runs show."""
     for summary, values in design.items():
         if gap := _find_gap_of_scenario(summary, values):
-            yield f"{summary.scenario} {gap}"
+            yield gap._replace(reason=f"{summary.scenario} {gap.reason}")
 
     (first, settings), *others = [(each, _list_protocol_settings(design[each])) for each in design]
     for other, own in others:
         if paths := sorted({path for path, _ in settings ^ own}):
-            yield f"{first.scenario} and {other.scenario} differ in {join_words(paths)}"
+            yield Gap(f"{first.scenario} and {other.scenario} differ in {join_words(paths)}")
             break
 
     quiet = _select_quiet(design)
@@ -157,30 +167,51 @@ def _find_gaps(design: Scenarios) -> Iterator[str]:
         each.scenario for each in quiet if each.setting("may_fail_by_chance") and design[each].get("occurs")
     ]
     if chancy:
-        yield (
+        yield Gap(
             f"{chancy[0]} can have outages in the {QUIET}; add a long copy of it without `faults`, `occurs` "
             "and `lasts`"
         )
     elif not any(_sum(summary, "quiet_time") for summary in quiet):
-        yield f"no {QUIET} was seen; start the faults later, or add a scenario without `faults` and `occurs`"
+        yield Gap(
+            f"no {QUIET} was seen; start the faults later, or add a scenario without `faults` and `occurs`"
+        )
 
 
-def _find_gap_of_scenario(summary: Summary, values: Mapping[str, object]) -> str:
+def _find_gap_of_scenario(summary: Summary, values: Mapping[str, object]) -> Gap | None:
     if values.get("faults") and not values.get("occurs"):
-        return "has no `occurs`"
+        return Gap("has no `occurs`")
     if not all(summary.has_finished):
-        return "has runs that raised an exception"
+        return Gap("has runs that raised an exception")
     if gaps := summary.above_zero("year_gap"):
-        return str(gaps[min(gaps)])
+        return Gap(gaps[min(gaps)])
+    for metric in ("downtime", "split_brain_time"):
+        for doubts in summary.list_doubts(metric).values():
+            if standing := [
+                doubt for doubt in doubts if doubt.code != "startup-not-counted"
+            ]:  # a year does count it
+                return _describe_doubt(standing[0])
     if 0 < len(summary.above_zero("misses_leader")) == summary.runs:
-        return "names a node that led in no seed; run more seeds, or select `random` or `a follower`"
+        return Gap("names a node that led in no seed", "named-node-never-led")
     # A failure hides from the verdict that other checks are unknown.
-    is_unknown = any(check.outcome == "unknown" and check.kind != "expect" for check in summary.checks)
-    if is_unknown or summary.status == "inconclusive":
-        return "is inconclusive"
+    unknown = [check for check in summary.checks if check.outcome == "unknown" and check.kind != "expect"]
+    if unknown or summary.status == "inconclusive":
+        return Gap("is inconclusive", unknown[0].reason if unknown else "")
     if len(summary.values("year_gap")) < summary.runs:
-        return "was saved by an earlier version, which did not measure a year"
-    return ""
+        return Gap("was saved by an earlier version, which did not measure a year")
+    return None
+
+
+def _describe_doubt(doubt: Doubt) -> Gap:
+    """Return words such as "has a failover that could take longer; try `at: 40s..45s`"."""
+    fields = doubt.fields or {}
+    reason = f"has {catalogue()[doubt.code].title}"
+    if "name" in fields:
+        reason += f" ({fields['name']})"
+    if doubt.fix:
+        reason += f"; try {format_fix(doubt.fix)}"
+    elif doubt.code in (UNTESTED_PHASE, SHARED_TIMING):
+        reason += f"; try {fields['advice']}"
+    return Gap(reason, doubt.code)
 
 
 def _list_protocol_settings(values: Mapping[str, object]) -> set[tuple[str, str]]:
@@ -188,7 +219,7 @@ def _list_protocol_settings(values: Mapping[str, object]) -> set[tuple[str, str]
 
 
 def describe_years(years: Sequence[Year], scenarios: Scenarios, verbose: bool = False) -> Section:
-    """Return the table of the designs, what it counts, and why any total is unknown."""
+    """Return the table of the designs, and what it counts."""
     incidents = [
         _describe(each.scenario, values) for each, values in scenarios.items() if values.get("occurs")
     ]
@@ -196,17 +227,16 @@ def describe_years(years: Sequence[Year], scenarios: Scenarios, verbose: bool = 
         _tabulate(years, availability_title(list(scenarios)), verbose),
         Paragraph(f"It counts {'; '.join(dict.fromkeys(incidents))}.", minor=True),
     ]
-    firsts = [year.first for year in years]
-    varied = [each for each in find_varied_dimensions(firsts) if each.path != "scenario"]
-
-    def name_designs(gap: str) -> str:
-        return describe_configurations([year.first for year in years if gap in year.gaps], firsts, varied)
-
-    gaps = dict.fromkeys(gap for year in years for gap in year.gaps)
-    for designs, own in group_by(gaps, name_designs).items():
-        subject = f"Unknown for {designs}" if designs else "Unknown"
-        blocks.append(Paragraph(f"{subject}, because {'. Also, '.join(own)}."))
     return Section("An average year, if no two incidents overlap", blocks)
+
+
+def report_gaps(years: Sequence[Year]) -> Iterator[Finding]:
+    """Yield a warning for each reason why a year is unknown, with the designs that it concerns."""
+    firsts = [year.first for year in years]
+    varied = [each for each in find_varied_dimensions(firsts) if each.path != "scenario"] if years else []
+    for gap in dict.fromkeys(gap for year in years for gap in year.gaps):
+        designs = describe_configurations([year.first for year in years if gap in year.gaps], firsts, varied)
+        yield Finding("year-unknown", gap._asdict(), place=designs)
 
 
 def _tabulate(years: Sequence[Year], availability: str, verbose: bool) -> Table:

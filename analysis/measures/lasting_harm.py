@@ -16,7 +16,7 @@ from analysis.measures.timeline import Interval, overlap_ns
 from protocols.api import SECOND
 
 _COLUMNS = (
-    "yearly_downtime", "yearly_split_brain", "yearly_exposure", "misses_leader",
+    "yearly_downtime", "yearly_split_brain", "yearly_exposure",
     "quiet_time", "quiet_downtime", "quiet_split_brain", "watch_length", "may_fail_by_chance",
 )  # fmt: skip
 
@@ -63,10 +63,7 @@ def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
     last_ns = max((span.to_ns for span in spans), default=facts.duration_ns)
     over_ns = max(min(last_ns + start.watch_ns, facts.duration_ns), facts.end.last_repair_ns)
     whole_s = (over_ns - begun_ns) / SECOND + further_s
-    named = dict(start.named_contenders)
-    names_contender = any(span.start.fault in named and facts.must_reach_leader(span) for span in spans)
     return {
-        "misses_leader": names_contender and not any(map(facts.reaches_leader, spans)),
         "yearly_downtime": start.incidents_per_year * downtime_s,
         "yearly_split_brain": start.incidents_per_year * split_s,
         "yearly_exposure": start.incidents_per_year * max(whole_s, downtime_s),

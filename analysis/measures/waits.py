@@ -18,7 +18,7 @@ from typing import NamedTuple
 
 from analysis.measures.election_time import LeaderChange, select_changes
 from analysis.measures.facts import Facts
-from analysis.measures.timeline import Interval
+from analysis.measures.timeline import Interval, overlap_ns
 from protocols.api import SECOND
 
 
@@ -47,6 +47,18 @@ def measure_untimed_wait_s(facts: Facts, metric: str, allows_handovers: bool) ->
             # If a leader hangs at 10 s and is stopped at 23 s, the first 13 s are no part of the deploy.
             to_ns = min(to_ns, change.fault.at_ns)
         longest_ns = max(longest_ns, to_ns - from_ns)
+    return longest_ns / SECOND
+
+
+def measure_majority_wait_s(facts: Facts) -> float:
+    """Return the longest time in which most clients reached no leader, if some did for a part of it."""
+    timeline = facts.timeline
+    partial = timeline.intervals(lambda moment: 0 < moment.reached < 0.5)
+    longest_ns = 0
+    if partial:
+        for from_ns, to_ns in timeline.intervals(lambda moment: moment.reached < 0.5):
+            if overlap_ns(partial, from_ns, to_ns):
+                longest_ns = max(longest_ns, to_ns - max(from_ns, facts.availability.from_ns))
     return longest_ns / SECOND
 
 

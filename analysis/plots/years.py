@@ -155,7 +155,7 @@ def _list_notes(years: Sequence[Year]) -> Iterator[str]:
     yield "Incidents are assumed not to overlap."
     if not all(design.gaps for design in years):
         yield "Whiskers and ≤ give the upper 95% confidence limit. It covers the seeds, but not the rates."
-    gaps = list(dict.fromkeys(gap for design in years for gap in design.gaps))
+    gaps = list(dict.fromkeys(gap.reason for design in years for gap in design.gaps))
     for gap in gaps[:_MAX_GAPS]:
         yield truncate(escape(f"Unknown, because {gap}."), 300)
     if gaps[_MAX_GAPS:]:

@@ -46,6 +46,7 @@ class CatalogueEntry:
         many: The template for many runs, or "" if `one` serves.
         about: A paragraph on what it means and what to do about it.
         is_rule: Whether it reports that settings break a rule of their protocol.
+        doubts: What it puts in doubt, if it is one of `analysis.verdict.doubts`.
     """
 
     severity: Severity
@@ -54,6 +55,7 @@ class CatalogueEntry:
     many: str
     about: str
     is_rule: bool
+    doubts: str = ""
 
 
 @cache
@@ -71,6 +73,7 @@ def catalogue() -> dict[str, CatalogueEntry]:
             entry.get("many", ""),
             entry["about"],
             entry.get("rule", False),
+            entry.get("doubts", ""),
         )
         for code, entry in loaded.items()
     }

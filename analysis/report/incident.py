@@ -40,6 +40,7 @@ from analysis.summary.run_findings import ANOMALY_CODES
 from analysis.summary.runs import anomaly_title
 from analysis.summary.summary import IF_INTENDED, TO_DECIDE
 from analysis.verdict.conditions import check_zero
+from analysis.verdict.doubts import list_doubts
 from sim.trace.wording import join_words
 
 _EVENTS_MAX = 12
@@ -232,10 +233,11 @@ def _describe_damage(metrics: Metrics, findings: Sequence[Finding]) -> Iterator[
         name: anomaly_title(name) for name in ANOMALY_CODES
     }
     codes = {finding.code for finding in findings}
+    doubts = list_doubts(metrics)
     absent = []
     unchecked = []
     for name, title in titles.items():
-        is_open = "simulation-failed" in codes or check_zero(metrics, name).outcome == "unknown"
+        is_open = "simulation-failed" in codes or check_zero(metrics, doubts, name).outcome == "unknown"
         if name == "stale_writes" and metrics["same_term"]:  # a store cannot tell such leaders apart
             is_open = True
         if metrics[name] == 0 and not is_open:

@@ -41,7 +41,7 @@ def _refuse_runs_below(path: Path) -> None:
         is_of_command = runs.read_missing(folder) is not None
         if not is_of_command and folder.name[-1].isdigit() and (folder / TRACE_FILE).is_file():
             run = read_run(folder)
-            seed = run._summary.judged._seeds[0]
+            seed = run._judgement.first_seed if run._judgement else run.seed
             is_of_command = folder.name.startswith(f"{run.name}-") and folder.name.endswith(f"-{seed}")
         if is_of_command:
             raise TraceError(

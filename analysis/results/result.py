@@ -30,7 +30,6 @@ from analysis.summary.runs import TABLES
 from analysis.summary.shown_run import Judgement, ShownRun
 from analysis.summary.summary import Summary, suggest_fix
 from analysis.summary.verdict import HasVerdict, Verdict
-from analysis.verdict.one_run import check_run
 from sim.interface import one_call
 from sim.trace.expectation import Expectation
 from sim.trace.records import (
@@ -173,7 +172,7 @@ class Result(Run, HasVerdict, Displayable):
         return rows
 
     def _judge(self, measured: Metrics, metrics: Iterable[str], tables: Iterable[str]) -> Rows:
-        return rows_of(measured, check_run(measured, self.preconditions, self.expect), metrics, tables)
+        return rows_of(measured, self.preconditions, self.expect, metrics, tables)
 
     def _list_differences(self, saved: Row) -> list[str]:
         """Return in which main results today's rules differ from a `saved` row of `runs` for this trace."""

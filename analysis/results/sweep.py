@@ -15,7 +15,7 @@ from analysis.compare import differences
 from analysis.compare.comparison import Comparison
 from analysis.compare.limits import Limit, check_limits
 from analysis.compare.three_results import results_of
-from analysis.compare.year import Year, describe_years, list_years
+from analysis.compare.year import Year, describe_years, list_years, report_gaps
 from analysis.measures.columns import (
     CHECKS,
     KEY,
@@ -32,7 +32,7 @@ from analysis.measures.columns import (
     stored_columns,
     with_columns,
 )
-from analysis.render import Answer, Conclusion, Displayable, Finding
+from analysis.render import Answer, Conclusion, Displayable, Finding, by_severity
 from analysis.results.result import Result
 from analysis.results.row_matching import (
     has_same_values,
@@ -104,7 +104,7 @@ class Sweep(HasVerdict, Displayable):
     @property
     def findings(self) -> list[Finding]:
         """The problems and remarks reported for the runs, the most severe first. The list may be empty."""
-        return self._summary.findings
+        return by_severity([*self._summary.findings, *report_gaps(self._years)])
 
     @property
     def scenarios(self) -> list[Mapping[str, Any]]:
@@ -565,7 +565,11 @@ class Sweep(HasVerdict, Displayable):
         answer = self._summary.answer(verbose)
         if self._years:
             year = describe_years(self._years, self._scenarios, verbose)
-            answer = replace(answer, figures=[*answer.figures, year])
+            answer = replace(answer, figures=[*answer.figures, year], findings=self.findings)
+        if answer.conclusion and any(year.gaps for year in self._years):
+            answer = replace(
+                answer, conclusion=answer.conclusion.add("See the warning about an unknown year.")
+            )
         if isinstance(self._summary, Summary) and answer.steps:
             answer = replace(answer, steps=[*self._summary.list_steps("sweep.result()")])
         if not self.unfinished:

@@ -14,10 +14,13 @@ from analysis.measures.late_writes import was_replaced_while_absent
 from analysis.measures.metrics import METRICS, Metrics, anomaly_metric, format_metric
 from analysis.measures.outage_reasons import OutageReason
 from analysis.measures.outages import find_ongoing_outage_ns
+from analysis.portable_paths import hide_folders
 from analysis.render import Severity
 from analysis.render.finding import CODE_OF_ANOMALY, MODEL_LIMIT, Finding, violation_code
 from analysis.summary.excuses import find_excused_violations
 from analysis.verdict.check import OUTCOMES, CheckResult, verdict_of
+from analysis.verdict.doubt import Doubt
+from analysis.verdict.evidence import check_doubt
 from protocols.api import SECOND
 from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (
@@ -63,6 +66,8 @@ _HOW_TO_MEASURE = {
 def findings_of(metrics: Metrics, checks: Sequence[CheckResult]) -> list[Finding]:
     """Return the findings of a run, apart from those that `explain_check` adds."""
     findings = [*_find_all(metrics), *find_excused_violations(metrics.facts, checks)]
+    if all(check.reason != "fault-outlasts-run" for check in checks):
+        findings += _find_unseen_ends(metrics.facts)
     has_trouble = verdict_of(checks) != "pass" or any(each.severity is Severity.ERROR for each in findings)
     if has_trouble:  # healthy programs log errors too
         findings += [*_find_logged_errors(metrics.facts), *_find_lost_state(metrics.facts)]
@@ -89,6 +94,12 @@ def explain_check(check: CheckResult, findings: Sequence[Finding], total: int = 
     if total > 1 and check.seed is not None:
         fields = {**fields, "runs": check.runs, "total": total}
     return Finding(check.reason or "expectation-failed", fields, check.seed)
+
+
+def explain_doubt(doubt: Doubt, metric: str) -> Finding:
+    """Return the finding of a doubt about a metric that has no limit of its own."""
+    check = check_doubt(doubt._replace(is_settled=False), [metric])
+    return explain_check(check._replace(name=metric, limit="any limit"), ())
 
 
 def _advise_earlier_fault(check: CheckResult) -> str:
@@ -168,7 +179,7 @@ def _violations(metrics: Metrics) -> Iterator[Finding]:
         code = violation_code(violation)
         metric = VIOLATION_PREFIX + name
         if code == "simulation-failed":
-            yield Finding(code, {"message": violation.evidence}, metric=metric)
+            yield Finding(code, {"message": hide_folders(violation.evidence)}, metric=metric)
         elif code == "stale-write":
             if not metrics["stale_writes"]:  # otherwise it is among the anomalies
                 yield Finding(code, {"count": 1}, metric=metric)
@@ -452,6 +463,12 @@ def _find_caveats(facts: Facts) -> Iterator[Finding]:
         if facts.start.background_faults:
             causes.append("the scenario's lossy or slow network or machines")
         yield Finding("only-leadership-measured", {"causes": list(dict.fromkeys(causes))})
+
+
+def _find_unseen_ends(facts: Facts) -> Iterator[Finding]:
+    for index in facts.end.unseen_ends:
+        notice = "the run ended before this fault did, so it does not show what happens when the fault ends"
+        yield Finding("fault-effect", {"notice": f"{notice}: {facts.start.faults[index]}"})
 
 
 def _measure_partitioned_service_ns(facts: Facts) -> int:

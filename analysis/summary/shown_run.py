@@ -35,10 +35,11 @@ class Judgement:
     Attributes:
         checks: Their merged checks.
         remarks: The findings that they have whatever their checks say.
-        runs: A few columns of each run, beginning with the scenario's own seed.
+        runs: A few columns of each run that counts.
         not_passed: The first seeds that kept them from passing.
         shown_seed: The run that stands for them.
-        left_out: How many further seeds ran, and only missed a precondition.
+        first_seed: The scenario's own seed, with which they began.
+        left_out: How many further runs only missed a precondition.
     """
 
     checks: Sequence[CheckResult]
@@ -46,10 +47,11 @@ class Judgement:
     runs: Sequence[Row]
     not_passed: Sequence[int]
     shown_seed: int
-    left_out: int = 0
+    first_seed: int
+    left_out: int
 
     @classmethod
-    def of(cls, summary: Summary, notices: Sequence[Finding], left_out: int) -> Judgement:
+    def of(cls, summary: Summary, notices: Sequence[Finding], first_seed: int, left_out: int) -> Judgement:
         """Return what a summary has to keep. The `notices` are those that each of its runs has anyway."""
         runs = []
         for run in summary.tables.select("runs", *_KEPT_COLUMNS):
@@ -60,6 +62,7 @@ class Judgement:
             runs,
             [run["seed"] for run in islice(summary._find_runs_not_passed(), NOT_PASSED_MAX)],
             _choose_shown_seed(summary),
+            first_seed,
             left_out,
         )
 
@@ -144,7 +147,7 @@ class ShownRun(Summary):
     @property
     def seeds(self) -> str:
         """The seeds in words, such as "seed 2 of 1..30"."""
-        first = self.judged._seeds[0]
+        first = self.judgement.first_seed
         last = first + self.judged.runs + self.judgement.left_out - 1
         return f"seed {self.worst_seed} of {first}..{last}"
 
@@ -159,7 +162,7 @@ class ShownRun(Summary):
         elif self.ok:
             yield describe_unseen(judged.runs)
         if self.judgement.left_out:
-            further = format_count(self.judgement.left_out, "further run")
+            further = format_count(self.judgement.left_out, "other run")
             yield f"{further} missed a precondition, and did not count."
 
     def _list_figures(self, verbose: bool) -> list[Block]:
@@ -185,3 +188,15 @@ def describe_unseen(runs: int) -> str:
     return (
         f"{runs:,} runs can miss a problem that affects under {format_share(bound_unseen(runs))} of all runs."
     )
+
+
+def describe_judged_runs(summaries: Sequence[Summary]) -> str:
+    """Return on how many runs the verdicts rest, for a table with one run of each scenario."""
+    counts = sorted({summary.judged.runs for summary in summaries})
+    if counts == [1]:
+        return "Each scenario ran once."
+    count = f"{counts[0]:,}" if len(counts) == 1 else f"{counts[0]:,} to {counts[-1]:,}"
+    text = f"Each verdict is on {count} runs, and the times are those of one run of each scenario."
+    if left_out := sum(each.judgement.left_out for each in summaries if isinstance(each, ShownRun)):
+        text += f" {format_count(left_out, 'other run')} missed a precondition, and did not count."
+    return text

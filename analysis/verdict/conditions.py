@@ -1,43 +1,45 @@
-"""The check of one condition, such as `downtime: < 5s`, against one run."""
+"""The check of one condition, such as `downtime: < 5s`, against one run and its doubts."""
 
 from collections.abc import Iterable, Sequence
 
+from analysis.measures import linearizability
 from analysis.measures.distribution import Observed
-from analysis.measures.election_time import TIMES_OF_REPLACEMENT
-from analysis.measures.metrics import (
-    Metrics,
-)
+from analysis.measures.election_time import TIMES, TIMES_OF_REPLACEMENT
+from analysis.measures.facts import Facts
+from analysis.measures.metrics import Metrics
 from analysis.measures.overrun import add_overrun
 from analysis.measures.waits import measure_untimed_wait_s
 from analysis.verdict.check import CheckResult, Kind
-from analysis.verdict.fixes import combine_fixes
+from analysis.verdict.doubt import Doubt
+from analysis.verdict.fixes import add_requests, combine_fixes, lengthen
+from analysis.verdict.phase_doubts import SHARED_TIMING
 from analysis.verdict.problems import expects_problem
-from analysis.verdict.uncertainty import (
-    Uncertainty,
-    explain_unmeasured,
-    find_uncertainties,
-    question_survival,
-)
-from sim.trace.expectation import (
-    HIGHER_IS_BETTER,
-    Expectation,
-)
+from protocols.api import SECOND
+from sim.trace.expectation import HIGHER_IS_BETTER, Expectation
+
+NOTHING_TO_TIME = "nothing-to-time"
 
 
-def check_zero(metrics: Metrics, name: str) -> CheckResult:
+def check_zero(metrics: Metrics, doubts: Sequence[Doubt], name: str) -> CheckResult:
     """Check that a metric of a run is 0."""
-    return check_condition(metrics, Expectation(name, "==", 0, "0"), "harm")
+    return check_condition(metrics, doubts, Expectation(name, "==", 0, "0"), "harm")
 
 
 def check_condition(
-    metrics: Metrics, expectation: Expectation, kind: Kind = "expect", stated: Sequence[Expectation] = ()
+    metrics: Metrics,
+    doubts: Sequence[Doubt],
+    expectation: Expectation,
+    kind: Kind = "expect",
+    stated: Sequence[Expectation] = (),
 ) -> CheckResult:
     """Check an expectation against the value that a run observed, and the worst that it could have had.
 
     `stated` has all entries of `expect:`, since a limit on handovers exempts them from that on failovers.
     """
+    facts = metrics.facts
     name = expectation.metric
     observed = metrics.observe(name)
+    limited = [each.metric for each in stated if each.is_limit]
     is_lower_threshold = expectation.operator in (">", ">=") and expectation.demands_presence
     wants_more = is_lower_threshold and not expects_problem(expectation)
     is_minimum = wants_more or name in HIGHER_IS_BETTER
@@ -46,51 +48,95 @@ def check_condition(
         check = check._replace(is_handover=metrics.observe("failover_time") is None)
     if name in TIMES_OF_REPLACEMENT and expectation.is_limit:
         # Clients can wait longer than any leader change takes. That can fail a limit, but never meets it.
-        limits_handovers = any(each.metric == "handover_time" and each.is_limit for each in stated)
-        wait_s = measure_untimed_wait_s(metrics.facts, name, limits_handovers)
+        wait_s = measure_untimed_wait_s(facts, name, "handover_time" in limited)
         check = check._replace(wait_s=wait_s)
         is_longest = wait_s > (observed.value if observed else 0)
         if is_longest and wait_s >= expectation.value and not expectation.holds(wait_s):
             check = check._replace(is_handover=False)
             return compare(check, expectation, Observed(wait_s, censored=True), ())
+
+    own = _select_doubts(facts, doubts, expectation, limited)
     if observed is not None:
-        facts = metrics.facts
         observed, after_end_s = add_overrun(facts, name, observed)
         never_recovered = name == "availability" and facts.ends_in_outage and not facts.was_stopped
         check = check._replace(after_end_s=after_end_s, never_recovered=never_recovered)
-        uncertainties = find_uncertainties(metrics, name, observed, expectation.value)
-        return compare(check, expectation, observed, uncertainties)
+        return compare(check, expectation, observed, own)
     if expectation.allows_any:
         return check
     # A leader that keeps serving through its fault meets `election_time: "< 1s"` without any election.
-    if name in TIMES_OF_REPLACEMENT and not expectation.demands_presence:
-        uncertainty = question_survival(metrics, name)
-        return leave_unknown(check, uncertainty) if uncertainty else check
-    return leave_unknown(check, explain_unmeasured(metrics.facts, name))
+    is_maximum = name in TIMES_OF_REPLACEMENT and not expectation.demands_presence
+    if is_maximum and _has_leader_survived(metrics) and _was_leader_tested(facts):
+        return compare(check, expectation, Observed(0), own)._replace(observed=None)
+    return leave_unknown(check, _explain_unmeasured(facts, name, own))
+
+
+def _select_doubts(
+    facts: Facts, doubts: Sequence[Doubt], expectation: Expectation, limited: Sequence[str]
+) -> list[Doubt]:
+    """Return the doubts about a condition that have no check of their own, with fixes that suit its value."""
+    selected = []
+    for doubt in doubts:
+        # A condition is known before the run, so `leadersim._run.other_phase` has tried other timing.
+        if doubt.subject or doubt.code == SHARED_TIMING or not doubt.concerns(expectation.metric, limited):
+            continue
+        fix = lengthen(facts, doubt.growth_s * expectation.value) if doubt.growth_s else doubt.fix
+        selected.append(doubt._replace(fix=fix))
+    return selected
 
 
 def compare(
-    check: CheckResult, expectation: Expectation, observed: Observed, uncertainties: Iterable[Uncertainty]
+    check: CheckResult, expectation: Expectation, observed: Observed, doubts: Iterable[Doubt]
 ) -> CheckResult:
-    """Return a check with its outcome. An uncertainty matters only if it could change that.
+    """Return a check with its outcome. A doubt matters only if it could change that.
 
     A run that ended after 20 s without a leader fails "< 1s", meets "> 10s", and leaves "< 30s" unknown.
     """
     check = check._replace(observed=observed.value, is_lower_bound=observed.censored)
     relevant = []
-    for uncertainty in uncertainties:
-        if not expectation.is_decided_between(observed.value, uncertainty.worst):
-            relevant.append(uncertainty)
+    for doubt in doubts:
+        if not expectation.is_decided_between(observed.value, doubt.worst[expectation.metric]):
+            relevant.append(doubt)
     if relevant:
-        fix = combine_fixes(uncertainty.fix for uncertainty in relevant)
-        return leave_unknown(check, relevant[0]._replace(fix=fix))
+        return leave_unknown(check, relevant[0]._replace(fix=combine_fixes(doubt.fix for doubt in relevant)))
     if expectation.holds(observed.value):
         return check
     return check._replace(outcome="failed", reason="expectation-failed")
 
 
-def leave_unknown(check: CheckResult, uncertainty: Uncertainty) -> CheckResult:
+def leave_unknown(check: CheckResult, doubt: Doubt) -> CheckResult:
     """Return a check as unknown, with the reason and the fix."""
-    return check._replace(
-        outcome="unknown", reason=uncertainty.code, fields=uncertainty.fields, fix=uncertainty.fix
-    )
+    return check._replace(outcome="unknown", reason=doubt.code, fields=doubt.fields, fix=doubt.fix)
+
+
+# Metrics without a value ----------------------------------------------------------------------------
+
+
+def _has_leader_survived(metrics: Metrics) -> bool:
+    facts = metrics.facts
+    has_one_leader = facts.first_leader_ns is not None and not facts.leader_changes
+    return has_one_leader and not facts.was_stopped and not metrics["not_recovered"]
+
+
+def _was_leader_tested(facts: Facts) -> bool:
+    """Return whether a fault has reached the leader, or may have done so unseen."""
+    idle = dict(facts.end.idle_faults)
+    was_reached = any(facts.reaches_leader(span) for span in facts.faults if span.start.fault not in idle)
+    return was_reached or (facts.may_miss_outages and bool(facts.unseen_faults))
+
+
+def _explain_unmeasured(facts: Facts, name: str, doubts: Sequence[Doubt]) -> Doubt:
+    """Return why a run has no value for a metric, given the doubts about it."""
+    if name == linearizability.METRIC and isinstance(facts.client_history, linearizability.Undecided):
+        return Doubt({}, code="history-undecided", fields={"reason": facts.client_history.reason})
+    if abandoned := [doubt for doubt in doubts if doubt.code == "handover-abandoned"]:
+        return abandoned[0]
+    if name in TIMES:
+        action = "stop" if name == "handover_time" else "crash"
+        fault = f"[{{at: {facts.start.duration_ns / 2 / SECOND:g}s, {action}: leader}}]"
+        return Doubt({}, code=NOTHING_TO_TIME, fix={} if facts.listed_faults else {"faults": fault})
+    undecided = Doubt({}, code="expectation-undecided")
+    if name == "stale_writes" and not (facts.has_workload or facts.start.replication):
+        return undecided._replace(fix={"workload": "external-store"})
+    if name in ("lost_writes", "failed_writes") and not facts.has_workload:
+        return undecided._replace(fix=add_requests(facts))
+    return undecided

@@ -1,6 +1,6 @@
 """The changes to a scenario that would decide what a run has left unknown."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Iterable, Mapping
 from math import ceil
 
 from analysis.measures.facts import Facts
@@ -92,13 +92,6 @@ def _find_lasting_faults(facts: Facts) -> dict[int, int]:
         if not is_over and fault.fault < len(facts.start.faults):  # `liveness:` has faults without an entry
             begun_ns.setdefault(fault.fault, span.from_ns)
     return begun_ns
-
-
-def let_occur(facts: Facts, fault: int, with_threshold: Sequence[str]) -> Fix:
-    """Return what gives a random fault its chance: five occurrences in a run, or else more runs."""
-    if with_threshold:  # a threshold on availability, say, is meant for the stated rate
-        return {"seeds": 100}
-    return {f"faults.{fault}.rate": f"{ceil(5 * 3600 * SECOND / facts.start.duration_ns)}/h"}
 
 
 def lengthen(facts: Facts, by_s: float) -> Fix:

@@ -10,12 +10,9 @@ from analysis.measures.metrics import (
     METRICS,
 )
 from analysis.verdict.check import OUTCOMES, CheckResult
-from analysis.verdict.conditions import compare, leave_unknown
+from analysis.verdict.conditions import NOTHING_TO_TIME, compare, leave_unknown
+from analysis.verdict.doubt import Doubt
 from analysis.verdict.fixes import combine_fixes
-from analysis.verdict.uncertainty import (
-    NOTHING_TO_TIME,
-    Uncertainty,
-)
 from sim.trace.expectation import (
     HIGHER_IS_BETTER,
     Expectation,
@@ -55,7 +52,7 @@ def allow_for_missing_runs(check: CheckResult) -> CheckResult:
     _, percentile = split_percentile(check.name, METRICS)
     is_reversible = bool(percentile) or check.one_seed_suffices
     if check.outcome == "failed" and is_reversible:
-        return leave_unknown(check._replace(seed=None), Uncertainty("needs-all-runs"))
+        return leave_unknown(check._replace(seed=None), Doubt({}, code="needs-all-runs"))
     return check
 
 
@@ -99,7 +96,7 @@ def check_percentile(expectation: Expectation, of_runs: Sequence[CheckResult]) -
     check = CheckResult(name, "expect", "ok", expectation.text, is_unsafe=merged.is_unsafe, runs=runs)
     if len(measured) < needed:
         fields = {"name": name, "expected": expectation.text, "needed": needed, "measured": len(measured)}
-        too_few = Uncertainty("too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, runs)})
+        too_few = Doubt({}, code="too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, runs)})
         return leave_unknown(check, too_few)
 
     value = _pick_percentile(expectation, [run.observed or 0 for run in measured])
@@ -109,12 +106,10 @@ def check_percentile(expectation: Expectation, of_runs: Sequence[CheckResult]) -
         check = check._replace(wait_s=value)
     deciding = next(run for run in measured if run.observed == value)
     check = check._replace(after_end_s=deciding.after_end_s, never_recovered=deciding.never_recovered)
-    return compare(check, expectation, observed, _find_percentile_uncertainties(expectation, of_runs))
+    return compare(check, expectation, observed, _find_percentile_doubts(expectation, of_runs))
 
 
-def _find_percentile_uncertainties(
-    expectation: Expectation, of_runs: Sequence[CheckResult]
-) -> Iterator[Uncertainty]:
+def _find_percentile_doubts(expectation: Expectation, of_runs: Sequence[CheckResult]) -> Iterator[Doubt]:
     """Yield why a percentile could be worse than it was observed to be."""
     # A run whose own check is unknown may have had the worst value. Downtimes of 1 s, 2 s and 3 s have a
     # median of 2 s, but if the first is uncertain, it could be 3 s. That meets "< 4s", but not "< 2.5s".
@@ -123,14 +118,14 @@ def _find_percentile_uncertainties(
     if unknown:
         extreme = 0 if expectation.metric in HIGHER_IS_BETTER else inf
         worst = _pick_percentile(expectation, known + [extreme] * len(unknown))
-        doubt = merge_checks(unknown)
-        yield Uncertainty(doubt.reason, worst, doubt.fix, doubt.fields)
+        first = merge_checks(unknown)
+        yield Doubt({expectation.metric: worst}, code=first.reason, fields=first.fields, fix=first.fix)
 
     # With a handover of 50 ms in every run, and a failover of 3 s in a third of them, the median is 50 ms.
     kinds = {run.is_handover for run in of_runs if run.observed is not None}
     if len(kinds) > 1 and expectation.is_limit:
         fields = {"name": expectation.name, "expected": expectation.text, "suffix": expectation.percentile}
-        yield Uncertainty("diluted-by-handovers", fields=fields)
+        yield Doubt({expectation.metric: inf}, code="diluted-by-handovers", fields=fields)
 
 
 def _pick_percentile(expectation: Expectation, values: Sequence[float]) -> float:

@@ -11,8 +11,9 @@ from analysis.measures.metrics import (
     Metrics,
 )
 from analysis.verdict.check import CheckResult
-from analysis.verdict.conditions import check_condition, check_zero
-from analysis.verdict.evidence import check_evidence, is_of_all_runs
+from analysis.verdict.conditions import NOTHING_TO_TIME, check_condition, check_zero
+from analysis.verdict.doubt import Doubt
+from analysis.verdict.evidence import check_evidence
 from analysis.verdict.fixes import state_recovery
 from analysis.verdict.problems import (
     BEYOND_ASSUMPTIONS,
@@ -21,7 +22,6 @@ from analysis.verdict.problems import (
     fails_by_default,
     problem_of,
 )
-from analysis.verdict.uncertainty import NOTHING_TO_TIME
 from sim.trace.expectation import (
     VIOLATION_PREFIX,
     Expectation,
@@ -33,7 +33,10 @@ _NOT_OF_SAFETY = LIVENESS | {"exception", "uncaught_exception"}
 
 
 def check_run(
-    metrics: Metrics, preconditions: Sequence[Expectation], expect: Sequence[Expectation] | None
+    metrics: Metrics,
+    doubts: Sequence[Doubt],
+    preconditions: Sequence[Expectation],
+    expect: Sequence[Expectation] | None,
 ) -> list[CheckResult]:
     """Return the checks of one run. `expect` is None if it is unknown, and the run then cannot pass.
 
@@ -43,7 +46,11 @@ def check_run(
         KeyError: An expectation names an unknown metric.
     """
     stated = expect or ()
-    built_in = [*check_evidence(metrics, expect), *_check_violations(metrics), *_check_problems(metrics)]
+    built_in = [
+        *check_evidence(metrics, doubts, expect),
+        *_check_violations(metrics, doubts),
+        *_check_problems(metrics, doubts),
+    ]
     checks = []
     for check in built_in:
         is_replaced = any(_replaces(expectation, check) for expectation in stated)
@@ -51,30 +58,23 @@ def check_run(
             checks.append(check)
 
     for expectation in preconditions:
-        check = check_condition(metrics, expectation, "precondition", stated)
+        check = check_condition(metrics, doubts, expectation, "precondition", stated)
         if check.outcome == "failed":
             # A run without the `leader_changes: ">= 1"` that it requires has shown nothing either way.
             check = check._replace(outcome="unknown", reason=PRECONDITION_FAILED)
         checks.append(check)
 
     for expectation in stated:
-        checks.append(_check_stated(metrics, expectation, built_in, stated))
+        check = check_condition(metrics, doubts, expectation, stated=stated)
+        # A problem that the user expects no longer fails the run, but the verdict still calls it unsafe.
+        is_unsafe = any(default.is_unsafe and _replaces(expectation, default) for default in built_in)
+        one_seed_suffices = _can_another_seed_decide(check, expectation, metrics)
+        checks.append(check._replace(is_unsafe=is_unsafe, one_seed_suffices=one_seed_suffices))
 
     limits_share = any(expectation.limits_share for expectation in stated)
     if limits_share or metrics.facts.start.has_recurring_faults:
         return [_keep_duration(check, metrics.facts) for check in checks]
     return checks
-
-
-def _check_stated(
-    metrics: Metrics, expectation: Expectation, built_in: Sequence[CheckResult], stated: Sequence[Expectation]
-) -> CheckResult:
-    """Return the check of an entry of `expect:`, which may replace some of the `built_in` checks."""
-    check = check_condition(metrics, expectation, stated=stated)
-    # A problem that the user expects no longer fails the run, but the verdict still calls it unsafe.
-    is_unsafe = any(default.is_unsafe and _replaces(expectation, default) for default in built_in)
-    one_seed_suffices = _can_another_seed_decide(check, expectation, metrics)
-    return check._replace(is_unsafe=is_unsafe, one_seed_suffices=one_seed_suffices)
 
 
 def _can_another_seed_decide(check: CheckResult, expectation: Expectation, metrics: Metrics) -> bool:
@@ -121,10 +121,10 @@ def _replaces(expectation: Expectation, check: CheckResult) -> bool:
     return metric == check.name or (problem_of(metric) == check.name and expectation.value > 0)
 
 
-def _check_violations(metrics: Metrics) -> Iterator[CheckResult]:
+def _check_violations(metrics: Metrics, doubts: Sequence[Doubt]) -> Iterator[CheckResult]:
     violations = list(filter(fails_by_default, metrics.facts.of(Violated)))
     if not violations and metrics[VIOLATIONS] is not None:
-        yield check_zero(metrics, VIOLATIONS)
+        yield check_zero(metrics, doubts, VIOLATIONS)
     by_kind = group_by(violations, lambda each: (each.property, bool(each.broken_assumption)))
     for (name, was_assumption_broken), alike in by_kind.items():
         if name == "stale_write" and metrics["stale_writes"]:
@@ -136,7 +136,7 @@ def _check_violations(metrics: Metrics) -> Iterator[CheckResult]:
         )
 
 
-def _check_problems(metrics: Metrics) -> Iterator[CheckResult]:
+def _check_problems(metrics: Metrics, doubts: Sequence[Doubt]) -> Iterator[CheckResult]:
     """Yield a check for each problem that the run could have had, exactly as if `expect:` required 0."""
     facts = metrics.facts
     is_exempt = {
@@ -148,7 +148,7 @@ def _check_problems(metrics: Metrics) -> Iterator[CheckResult]:
     for name, declared in METRICS.items():
         if declared.harm != name or is_exempt.get(name) or metrics.observe(name) is None:
             continue
-        check = check_zero(metrics, name)
+        check = check_zero(metrics, doubts, name)
         if check.outcome == "failed":
             check = check._replace(reason="", is_unsafe=name != "recovery_timeouts")
         yield check
@@ -157,4 +157,4 @@ def _check_problems(metrics: Metrics) -> Iterator[CheckResult]:
 def misses_only_precondition(checks: Sequence[CheckResult]) -> bool:
     """Return whether a run has missed a precondition, and shows nothing else that could prevent a pass."""
     unmet = [check for check in checks if check.outcome != "ok" and not check.one_seed_suffices]
-    return {check.reason for check in unmet if not is_of_all_runs(check)} == {PRECONDITION_FAILED}
+    return {check.reason for check in unmet} == {PRECONDITION_FAILED}

@@ -1,10 +1,12 @@
 """Which violations and metrics are problems, so that they fail a run unless `expect:` allows them."""
 
 from collections.abc import Sequence
+from functools import cache
 
 from analysis.measures.metrics import (
     ANOMALY_PREFIX,
     METRICS,
+    MISSED_FAULTS,
 )
 from analysis.verdict.check import EXCEPTION, CheckResult
 from sim.trace.expectation import (
@@ -69,3 +71,20 @@ def expects_problem(expectation: Expectation) -> bool:
     """Return whether an expectation asks for a problem or an anomaly, as `stale_writes: ">= 1"` does."""
     is_problem = bool(problem_of(expectation.metric)) or expectation.metric.startswith(ANOMALY_PREFIX)
     return is_problem and expectation.demands_presence
+
+
+@cache
+def list_metrics_of_service() -> tuple[str, ...]:
+    """Return the metrics that a longer outage could change. That is nearly any that no default check has."""
+    return tuple(
+        name for name in METRICS if not problem_of(name) and name not in ("not_recovered", MISSED_FAULTS)
+    )
+
+
+@cache
+def list_metrics_of_workload() -> tuple[str, ...]:
+    """Return the metrics of the damage to a store, and those of the anomalies."""
+    of_store = [
+        name for name, declared in METRICS.items() if declared.harm in ("stale_writes", "lost_writes")
+    ]
+    return *of_store, *(name for name in METRICS if name.startswith(ANOMALY_PREFIX))

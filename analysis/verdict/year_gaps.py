@@ -1,4 +1,4 @@
-"""Why a scenario may cost a year more than one of its runs shows."""
+"""Why a run cannot stand for a longer incident. The doubts about its own downtime are in `doubts`."""
 
 from math import ceil
 
@@ -10,7 +10,6 @@ from analysis.measures.lasting_harm import (
     find_time_in_effect,
     list_incident,
 )
-from analysis.verdict.untested_phases import find_untested_phases
 from protocols.api import SECOND
 
 
@@ -28,16 +27,12 @@ def find_year_gap(facts: Facts) -> str:
         return gap + ("; give faults of other lengths or times a scenario each" if len(spans) > 1 else "")
     if facts.was_stopped or (spans and facts.duration_ns < facts.timeline.faults_changed_ns + start.watch_ns):
         return "is stopped before its faults have shown all their harm"
-    if facts.ends_in_outage or facts.ends_in_split_brain or _has_late_harm(facts, spans):
+    lasting = [span for span in spans if not span.start.at_once and find_end_ns(facts, span) is None]
+    never_recovers = facts.ends_in_outage or facts.ends_in_split_brain
+    if (lasting and never_recovers) or _has_late_harm(facts, spans):
         return "still does harm when a run ends" + (f"; {remedy}" if spans else "")
-    if _misses_repair(facts, spans):
+    if start.lasts_ns and any(span.start.category != "crash" for span in lasting):
         return f"does not show what the end of its faults costs; {remedy}"
-    if advice := _advise_on_phase(facts, spans):
-        return f"may hit every seed at the same point between two renewals; try {advice}"
-    if facts.may_miss_outages:
-        return "needs a workload with enough requests to show its harm"
-    if hiding := [limitation.name for limitation in facts.end.deviations if limitation.hides]:
-        return f"meets a limitation of the model that can hide downtime ({hiding[0]}); see its warning"
     return ""
 
 
@@ -51,29 +46,3 @@ def _has_late_harm(facts: Facts, spans: list[FaultSpan]) -> bool:
     changed_ns = facts.timeline.faults_changed_ns
     late_ns = changed_ns + max(start.watch_ns, (facts.duration_ns - changed_ns) // 2) if spans else 0
     return measure_downtime_ns(facts.timeline, late_ns, facts.duration_ns) > 0
-
-
-def _misses_repair(facts: Facts, spans: list[FaultSpan]) -> bool:
-    """Return whether a fault ends in reality, but not in the run.
-
-    A node that was cut off for an hour may depose the leader when it returns. One that was down has no timer
-    running, and joins like a new one.
-    """
-    if not (facts.start.lasts_ns or facts.end.last_repair_ns):
-        return False
-    lasting = [span for span in spans if not span.start.at_once and span.start.category != "crash"]
-    return any(find_end_ns(facts, span) is None for span in lasting)
-
-
-def _advise_on_phase(facts: Facts, spans: list[FaultSpan]) -> str:
-    """Return the setting that would vary a fault whose cost depends on the time of the last renewal."""
-    for phase in find_untested_phases(facts, "downtime", 0):
-        if phase.worst:
-            return phase.advice
-    # A pause of 1.5 s outlasts a lease of 2 s only if it begins shortly before a renewal.
-    advice = dict(facts.start.aligned_faults)
-    for span in spans:
-        is_brief = span.was_undone and span.to_ns - span.from_ns < facts.start.timeout_ns
-        if is_brief and span.start.fault in advice and facts.reaches_leader(span):
-            return advice[span.start.fault]
-    return ""

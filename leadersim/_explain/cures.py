@@ -16,9 +16,11 @@ from math import inf
 from statistics import fmean, stdev
 from typing import NamedTuple
 
-from analysis.render import Finding, Severity
+from analysis.render import Severity
 from analysis.render.downtime import NOTABLE
 from analysis.results.result import Result
+from analysis.verdict.doubts import DOUBTS, list_doubts
+from analysis.verdict.phase_doubts import SHARED_TIMING, UNTESTED_PHASE
 from leadersim._cases.editing import Case, put
 from leadersim._explain.ablation import Diagnosis, count_confirming_runs, with_seed
 from leadersim._explain.cut import Cut
@@ -49,13 +51,11 @@ CLEAN_RUNS_MIN = 12
 STRETCHED_FAILURES = 4
 """Stretched faults are tried until the unchanged scenario would have failed this often."""
 UNCHANGED = Mitigation((), "")
-WEAK_SCENARIO = ("fault-without-effect", "first-leader-late", "ended-too-early", "nothing-written")
-"""The findings that a scenario tests too little. A setting that brings one about may only evade the test."""
 UNSAFE_SETTINGS = ("unsafe-settings", "stale-leader-after-partition", "no-safety-margin")
 """The broken rules with which settings are not recommended, even if no run shows harm."""
 _AT_RISK = "safety-not-guaranteed"
 """The finding that only the length of a timeout keeps a run safe. It must then not be traded for speed."""
-_UNMET = ("expectation-failed", "expectation-undecided", "nothing-to-time", "precondition-failed")
+_UNMET = ("expectation-failed", "nothing-to-time", "precondition-failed")
 """The findings that a run does not meet the scenario's `expect:` or `preconditions:`."""
 
 
@@ -214,7 +214,7 @@ class _Search:
         """Run every change with the same seeds, within the cut. Yield the table after each seed."""
         cut = self._diagnosis.cut
         # An outage of 1 s misses `availability: ">= 99%"` if the run is cut after 12 s.
-        tolerated = {*self._tolerated, *_UNMET, *WEAK_SCENARIO} if cut.duration_ns else {*self._tolerated}
+        tolerated = {*self._tolerated, *_UNMET, *DOUBTS} if cut.duration_ns else {*self._tolerated}
         tolerated |= {"fault-missed", _AT_RISK}  # the confirming runs decide about these
         cases = [cut.apply(changed(self._case, *change.settings)) for change in changes]
         start_s = work_s()
@@ -401,8 +401,10 @@ def measure(signature: FailureSignature, tolerated: Collection[str], case: Case)
         has_failed = has_failed or (signature.is_guaranteed and not signature.is_absent(case))
         harm = (amount or 1) if has_failed else 0
     # A run that has the failure fails its checks anyway, so only a breach of safety is news.
-    findings = (each for each in result.findings if not has_failed or each.severity is Severity.UNSAFE)
-    against = (each.code for each in findings if _speaks_against(each, tolerated))
+    objections = [each.code for each in result.findings if each.severity is Severity.UNSAFE]
+    if not has_failed:
+        objections += _list_objections(result, signature.amount)
+    against = (code for code in objections if code not in tolerated)
     outcome = Outcome(has_failed, harm, amount, downtime_s, metrics["split_brain_time"], next(against, ""))
     limit = signature.condition if signature.period_ns else None
     trouble = filter(_asks_for_trouble, result.scenario.preconditions if result.scenario else ())
@@ -417,10 +419,20 @@ def _asks_for_trouble(precondition: Expectation) -> bool:
     return not precondition.holds(0) and precondition.metric not in HIGHER_IS_BETTER
 
 
-def _speaks_against(finding: Finding, tolerated: Collection[str]) -> bool:
-    """Return whether a finding keeps settings from being recommended, even if the scenario expects it."""
-    is_bad = finding.verdict != "pass" or finding.code in (*WEAK_SCENARIO, *UNSAFE_SETTINGS, _AT_RISK)
-    return is_bad and finding.code not in tolerated
+def _list_objections(result: Result, metric: str) -> Iterator[str]:
+    """Yield the codes of the findings that speak against a run's settings, even if its scenario expects them.
+
+    A setting that brings a doubt about, on the run or on the `metric` that is explained, may only evade the
+    test. A doubt that another seed can settle says nothing about the setting.
+    """
+    checks = result._summary.checks
+    by_chance = {check.reason for check in checks if check.outcome == "unknown" and check.one_seed_suffices}
+    for finding in result.findings:
+        is_bad = finding.verdict != "pass" or finding.code in (*UNSAFE_SETTINGS, _AT_RISK)
+        if is_bad and finding.code not in by_chance:
+            yield finding.code
+    for doubts in result._summary.list_doubts(metric).values():
+        yield from (doubt.code for doubt in doubts if not doubt.one_seed_suffices)
 
 
 def _for_judging(result: Result) -> Result:
@@ -441,15 +453,15 @@ def tolerated_findings(incident: Result, explained: str) -> frozenset[str]:
     found = _for_judging(incident).findings
     tolerated = {finding.code for finding in found if finding.severity is Severity.INCONCLUSIVE}
     codes = {finding.code for finding in found}
-    tolerated |= codes & {*WEAK_SCENARIO, *UNSAFE_SETTINGS}
+    tolerated |= codes & {*UNSAFE_SETTINGS}
+    tolerated |= {doubt.code for doubt in list_doubts(incident.metrics) if not doubt.is_settled}
+    tolerated |= {UNTESTED_PHASE, SHARED_TIMING}  # the reruns move the faults themselves
     if explained != "longest_outage":  # a write that is still on its way may be the very harm
         tolerated.discard("stale-writes-pending")
     if incident.metrics["not_recovered"]:  # the faults may have ended the cluster for good
         tolerated.update(["not-recovered", "outages-recurring"])
     if any(span.start.random for span in incident.metrics.facts.faults):  # some seeds are unlucky
-        tolerated.update([*WEAK_SCENARIO, "fault-missed"])
-    if any(span.start.names_contender or span.start.spares_leader for span in incident.metrics.facts.faults):
-        tolerated.update(["leader-not-reached", "nothing-to-time"])  # other seeds have another leader
+        tolerated.update(["ended-too-early", "nothing-written"])
     if explained == "lost_writes" and incident.scenario and incident.scenario.protocol.spec.replication:
         # Synchronous replication saves the writes of a replaced primary, but that remains a primary.
         tolerated |= codes & {"split-brain"}

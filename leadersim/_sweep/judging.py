@@ -4,7 +4,7 @@ The scenario's own seed runs first, and its events say how many more the budget 
 sweep, so the verdict is that of `run --seeds` with the same seeds.
 """
 
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
 
@@ -74,16 +74,19 @@ def judge_seeds(first: Result, jobs: int | None, report: ReportProgress = _ignor
 
     planned = plan(scenario, seeds=_list_seeds(first.seed, 0, wanted))
     chunks = [Chunk(first._list_rows(planned.metrics, TABLES))]
+    asked = [first.seed] if "seed" in scenario.model_fields_set else []
     done = 1
     while done < wanted:
         report(done, wanted)
         for chunk in _run_seeds(replace(planned, seeds=_list_seeds(first.seed, done, wanted)), jobs):
-            chunks.append(_leave_out_untested(chunk))
+            chunks.append(chunk)
             done += chunk.runs
             report(done, wanted)
-        summary = planned.configurations[0].summary().with_runs(chunks)
+        counted = [_leave_out_untested(chunk, asked) for chunk in chunks]
+        has_runs = any(chunk.runs for chunk in counted)
+        summary = planned.configurations[0].summary().with_runs(counted if has_runs else chunks)
         wanted = _count_runs_to_decide(summary, affordable, done)
-    return Judgement.of(summary, first.notices, left_out=done - summary.runs)
+    return Judgement.of(summary, first.notices, first.seed, left_out=done - summary.runs)
 
 
 def _count_runs(scenario: Scenario, affordable: int) -> int:
@@ -117,10 +120,11 @@ def _run_seeds(planned: SweepPlan, jobs: int | None) -> Iterator[Chunk]:
             yield batch.chunk
 
 
-def _leave_out_untested(chunk: Chunk) -> Chunk:
-    """Return the runs without those that only miss a precondition. Nobody has asked for their seeds."""
+def _leave_out_untested(chunk: Chunk, asked: Sequence[int]) -> Chunk:
+    """Return the runs without those that only miss a precondition, unless the user has `asked` for them."""
     runs = chunk.select("runs", "seed", "error", "checks")
     untested = {run["seed"] for run in runs if misses_only_precondition(checks_in(run))}
+    untested.difference_update(asked)
     if not untested:
         return chunk
     tables = {}

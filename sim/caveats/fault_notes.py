@@ -11,7 +11,7 @@ from sim.faults.process import SLOW_BASE_NS, Crash, Freeze, Slow
 from sim.rng.distributions import Constant
 from sim.scenario import Scenario
 from sim.syntax.quantities import write_duration
-from sim.trace.records import FaultEnded, FaultStarted, Record, RunStarted, get_start
+from sim.trace.records import FaultEnded, FaultStarted, Record, RunStarted
 from sim.workloads.registry import keeps_log
 
 _HANDOVER_SETTINGS = ("release_on_cancel", "release_on_stop", "close_on_stop", "leadership_transfer")
@@ -66,8 +66,8 @@ def find_notes(
                 yield from _idle_disks(scenario.protocol.spec, start, targets)
 
 
-def find_unseen_ends(scenario: Scenario, records: Sequence[Record]) -> Iterator[str]:
-    """Yield a clause for each fault that was meant to end, but that outlasted even the extended run."""
+def find_unseen_ends(scenario: Scenario, records: Sequence[Record]) -> Iterator[int]:
+    """Yield the index of each fault that was meant to end, but that outlasted even the extended run."""
     started: set[int] = set()
     ended: set[int] = set()
     for record in records:
@@ -78,10 +78,7 @@ def find_unseen_ends(scenario: Scenario, records: Sequence[Record]) -> Iterator[
 
     for index, fault in enumerate(scenario.faults):
         if fault.duration_ns is not None and index in started - ended:
-            yield (
-                "the run ended before this fault did, so it does not show what happens when the fault ends: "
-                f"{get_start(records).faults[index]}"
-            )
+            yield index
 
 
 def _late_writes(fault: Fault, targets: Set[str]) -> Iterator[str]:

@@ -11,11 +11,9 @@ from decimal import Decimal
 from pathlib import Path
 from typing import NamedTuple
 
+from sim.syntax.data_files import DataFile
 from sim.syntax.quantities import DURATION_MAX_NS
-from sim.untrusted.files import read_file, text_of
 
-FILE_MAX = 1 << 24
-LINES_MAX = 1_000_000
 _MISSING = ("", "-", "na", "n/a", "nan", "null", "none", "*")
 _NUMBER = re.compile(r"[+-]?([0-9]+([.,][0-9]*)?|[.,][0-9]+)([eE][+-]?[0-9]{1,3})?")
 _INFINITE = re.compile(r"[+-]?(inf|infinity|∞)", re.IGNORECASE)
@@ -54,9 +52,10 @@ class Table(NamedTuple):
     rows: list[Row]
 
 
-def read_table(path: Path) -> Table:
+def read_table(file: DataFile) -> Table:
     """Return the cells of a file, which may be separated by commas, semicolons or tabs."""
-    lines = ["" if line.lstrip().startswith("#") else line for line in read_data_file(path).split("\n")]
+    path = file.path
+    lines = ["" if line.lstrip().startswith("#") else line for line in file.text.split("\n")]
     separator = _take_separator(lines)
     reader = csv.reader(
         (f"{line}\n" for line in lines), delimiter=separator, skipinitialspace=True, strict=True
@@ -91,26 +90,6 @@ def _drop_empty(rows: list[Row]) -> list[Row]:
         if any(row.texts):
             kept.append(Row(row.line, [text for index, text in enumerate(row.texts) if index in filled]))
     return kept
-
-
-def read_data_file(path: Path) -> str:
-    """Return the text of a data file, unless it is too large."""
-    try:
-        data = read_file(path, FILE_MAX)
-    except OSError as error:
-        raise ValueError(f"cannot read {path}: {error.strerror}") from None
-    if len(data) > FILE_MAX:
-        raise ValueError(f"{path} is larger than the limit of {FILE_MAX} bytes")
-    not_text = f"{path} is not UTF-8 text; save it as UTF-8 (in Excel, as CSV UTF-8)"
-    try:
-        text = text_of(data, errors="strict")
-    except UnicodeDecodeError:
-        raise ValueError(not_text) from None
-    if "\0" in text:
-        raise ValueError(not_text)
-    if text.count("\n") > LINES_MAX:
-        raise ValueError(f"{path} has more lines than the limit of {LINES_MAX}")
-    return text
 
 
 def check_widths(path: Path, rows: Iterable[Row], width: int) -> None:

@@ -20,6 +20,7 @@ from sim.syntax.csv_cells import (
     read_number,
     read_table,
 )
+from sim.syntax.data_files import DataFile
 from sim.syntax.quantities import DURATIONS
 
 _UNIT_NAMES = {
@@ -52,12 +53,15 @@ _CHOICES_MAX = 12
 # Measured values --------------------------------------------------------------------------------
 
 
-def read_column(path: Path, units: Mapping[str, int], name: str | None, unit: str | None) -> tuple[int, ...]:
+def read_column(
+    file: DataFile, units: Mapping[str, int], name: str | None, unit: str | None
+) -> tuple[int, ...]:
     """Return one column of measured values, sorted, in the smallest of `units`.
 
     `unit` is needed if the column's header does not end in a unit, as `latency_ms` and `Pause (ms)` do.
     """
-    table = read_table(path)
+    path = file.path
+    table = read_table(file)
     header, body = _split_header(table, is_named=name is not None)
     check_widths(path, body, len(header))
     columns = dict(enumerate(header))
@@ -147,12 +151,13 @@ _ROUND_TRIP = re.compile("rtt|round ?trip")
 _WITH_UNIT = "end the header in ns, us, ms or s, as in rtt_ms"
 
 
-def read_round_trips(path: Path) -> RoundTrips:
+def read_round_trips(file: DataFile) -> RoundTrips:
     """Read round-trip times from `from,to,rtt_ms` rows, or from a square matrix with row and column names.
 
     A square matrix is in milliseconds, unless its corner ends in another unit.
     """
-    table = read_table(path)
+    path = file.path
+    table = read_table(file)
     _refuse_totals(path, table.rows[1:])
     matrix = _read_pairs(table) or _read_square(table)
     check_decimal_marks(table, matrix.cells.values())

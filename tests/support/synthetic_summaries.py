@@ -8,7 +8,6 @@ from analysis.summary.chunks import Chunk
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
 from analysis.summary.summary import SUMMARY_METRICS, Summary
-from analysis.verdict.one_run import check_run
 from leadersim import Result
 from sim.trace.records import (
     Record,
@@ -42,6 +41,6 @@ def summary_of(
     chunks = []
     for seed in range(runs):
         one = ten_seconds(*happened(seed), seed=seed, **start)
-        rows = rows_of(one.metrics, check_run(one.metrics, (), expect), SUMMARY_METRICS, TABLES)
+        rows = rows_of(one.metrics, (), expect, SUMMARY_METRICS, TABLES)
         chunks.append(Chunk(rows))
     return Summary("toy", "raft" if varied else name, varied, expect).with_runs(chunks)

@@ -8,12 +8,14 @@ from types import ModuleType
 import pytest
 from markdown_it import MarkdownIt
 
+from analysis.render.catalogue import catalogue
+from analysis.verdict.doubts import DOUBTS
 from leadersim import config
 from sim.faults import FAULTS
 from tests.conftest import Golden
 from tests.support.paths import DOCUMENTS
 from tests.support.public_api import public_objects
-from tools.documents import diagrams, python_api, reference
+from tools.documents import diagrams, doubts, python_api, reference
 from tools.documents.markdown import format_cell, start_table
 from tools.documents.promise import is_listed
 
@@ -83,3 +85,8 @@ def test_a_description_is_shown_as_it_was_written() -> None:
     html = MarkdownIt().enable("table").render(f"{start_table('meaning')}\n| {cell} |")
 
     assert "<td>Writes &lt;name&gt;.json for $1 or $2, 2*3*4 and <code>a|&lt;b&gt;</code>.</td>" in html
+
+
+def test_the_table_of_doubts_is_up_to_date() -> None:
+    assert doubts.PAGE.read_text("utf-8") == doubts.render_page(), "run make fix"
+    assert {code for code, entry in catalogue().items() if entry.doubts} == DOUBTS.keys()

@@ -10,7 +10,7 @@ import yaml
 
 import leadersim
 from analysis.render.lanes.text import picture
-from analysis.verdict.evidence import FAILS_AT_ANOTHER_PHASE
+from analysis.verdict.phase_doubts import FAILS_AT_ANOTHER_PHASE
 from leadersim._run.loading import from_dict
 from validation.bugs.catalogue import Bug
 from validation.bugs.symptoms import History

@@ -143,6 +143,25 @@ def test_a_further_seed_that_only_misses_a_precondition_does_not_count():
     assert judge(scenario, seed=find_lucky_seed()).status == "inconclusive"
 
 
+def test_the_default_seed_does_not_decide_whether_a_precondition_is_met():
+    for count in range(2):  # seed 1 has one of these counts
+        scenario = UNLUCKY | {"expect": {}, "preconditions": [f"leader_changes == {count}"]}
+        result = judge(scenario)
+        assert (result.status, result.metrics["leader_changes"]) == ("pass", count)
+    assert judge(UNLUCKY, expect={}, preconditions=["leader_changes >= 2"]).status == "inconclusive"
+
+
+def test_a_precondition_does_not_remove_the_bad_runs_from_a_percentile(monkeypatch):
+    monkeypatch.setattr(judging, "EVENTS", 1)
+    assert not judge(UNLUCKY, expect={"downtime.p90": "< 1s"}, preconditions=["leader_changes == 0"])
+
+
+def test_a_report_on_a_folder_counts_the_failures_among_all_seeds(lucky_file, tmp_path):
+    (tmp_path / "other.yaml").write_text(yaml.safe_dump(make_scenario(LEASE, "4s", CRASH)))
+    assert status(["run", ".", "-q", "-o", "saved"]) == 1
+    assert "10/30" in str(leadersim.read("saved"))
+
+
 def test_a_seed_that_misses_a_precondition_and_fails_counts():
     scenario = UNLUCKY | {"preconditions": ["leader_changes == 0"]}
     assert judge(scenario, seed=find_lucky_seed()).status == "fail"

@@ -14,7 +14,7 @@ from leadersim._cli import status
 from leadersim._run.loading import from_dict, load, loads
 from sim.errors import ScenarioError
 from sim.scenario import Scenario
-from sim.syntax.csv_cells import LINES_MAX
+from sim.syntax.data_files import LINES_MAX
 
 HEAD = "warm_up: 0s\nname: theirs\ndescription: x\nduration: 2s\n"
 RAFT = "protocol: {name: raft, nodes: 3}\n"

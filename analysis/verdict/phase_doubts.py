@@ -1,4 +1,4 @@
-"""How much longer a failover could take if its fault, which no seed moves, came right after a renewal.
+"""The doubts about faults that no seed moves to another point between two renewals.
 
 With a lease of 15 s that is renewed every 5 s:
 
@@ -10,41 +10,78 @@ With a lease of 15 s that is renewed every 5 s:
 """
 
 from collections.abc import Iterator
-from typing import NamedTuple
 
 from analysis.measures.election_time import TIMES, LeaderChange, select_changes
 from analysis.measures.facts import Facts
+from analysis.measures.metrics import Metrics
 from analysis.measures.waits import find_waits
+from analysis.verdict.doubt import Doubt, read_value, without_bound
 from protocols.api import SECOND
 from sim.trace.records import RunStarted
 
+UNTESTED_PHASE = "untested-phase"
+FAILS_AT_ANOTHER_PHASE = "fails-at-another-phase"
+SHARED_TIMING = "shared-timing"
 _COSTS_OF_AN_OUTAGE = ("longest_outage", "downtime", "availability")
 
 
-class UntestedPhase(NamedTuple):
-    """A failover that could have taken longer."""
+def find_failing_phase(metrics: Metrics) -> Iterator[Doubt]:
+    """The same seed failed when a fault at a fixed time, and all later ones, were delayed a little."""
+    start = metrics.facts.start
+    for phase in metrics.facts.end.failing_phases:
+        fields = {
+            "fault": start.faults[phase.fault],
+            "later": phase.delay_ns / SECOND,
+            "check": phase.check,
+            "advice": dict(start.aligned_faults)[phase.fault],
+            "settings": [f"{path}={value}" for path, value in phase.settings],
+        }
+        yield Doubt({}, "phase", fields)
 
-    fault: str  # the name of the fault with which it began
-    advice: str  # the setting that would vary that fault
-    delay_s: float  # how much longer it could have taken
-    worst: float  # the value of the metric if this and all earlier ones had taken that long
 
-
-def find_untested_phases(facts: Facts, metric: str, value: float) -> Iterator[UntestedPhase]:
-    """Yield the failovers that could have made a metric worse than `value`, in time order."""
+def find_untested_phases(metrics: Metrics) -> Iterator[Doubt]:
+    """A fault at a fixed time caused a failover, which would have taken longer right after a renewal."""
+    facts = metrics.facts
     advice = dict(facts.start.aligned_faults)
-    if not advice or metric not in (*TIMES, *_COSTS_OF_AN_OUTAGE):
+    if not advice:
         return
-    worst = value
-    failovers = select_changes(facts.leader_changes, "failover_time")
-    for change in select_changes(failovers, metric):  # `handover_time` covers a leader that just exits
+    # Each doubt has the values that would follow if this failover and all earlier ones had taken longer.
+    worst = {name: read_value(metrics, name) for name in (*TIMES, *_COSTS_OF_AN_OUTAGE)}
+    for change in select_changes(facts.leader_changes, "failover_time"):
         # The fault that began the failure decides the phase, even if a later one is named as the cause.
         first = facts.history.select_started(change.onset_ns, change.onset_ns)
         index = next((span.start.fault for span in first if span.start.fault in advice), None)
         delay_s = _measure_delay_ns(facts.start, change) / SECOND
-        if index is not None and delay_s:
-            worst = _add_delay(facts, metric, worst, change, delay_s)
-            yield UntestedPhase(facts.start.faults[index], advice[index], delay_s, worst)
+        if index is None or not delay_s:
+            continue
+        delayed = {}
+        for name, value in worst.items():
+            if select_changes([change], name):  # `handover_time` covers a leader that just exits
+                delayed[name] = _add_delay(facts, name, value, change, delay_s)
+        worsened = {name: value for name, value in delayed.items() if value != worst[name]}
+        worst |= worsened
+        if worsened:
+            fields = {"fault": facts.start.faults[index], "advice": advice[index], "duration": delay_s}
+            yield Doubt(worsened, fields=fields)
+
+
+def find_brief_faults(metrics: Metrics) -> Iterator[Doubt]:
+    """A fault at a fixed time hit the leader for less than its timeout. `expect:` tries a second run.
+
+    A pause of 1.5 s outlasts a lease of 2 s only if it begins shortly before a renewal.
+    """
+    facts = metrics.facts
+    advice = dict(facts.start.aligned_faults)
+    for span in facts.faults:
+        index = span.start.fault
+        is_brief = span.was_undone and span.to_ns - span.from_ns < facts.start.timeout_ns
+        if is_brief and index in advice and facts.reaches_leader(span):
+            fields = {
+                "faults": [f"{facts.start.faults[index]} (try {advice[index]})"],
+                "advice": advice[index],
+            }
+            yield Doubt(without_bound([*TIMES, *_COSTS_OF_AN_OUTAGE, "leader_changes"]), fields=fields)
+            return
 
 
 def _measure_delay_ns(start: RunStarted, change: LeaderChange) -> int:
