@@ -16,7 +16,7 @@ from analysis.measures.timeline import Interval, overlap_ns
 from protocols.api import SECOND
 
 _COLUMNS = (
-    "yearly_downtime", "yearly_split_brain", "yearly_exposure",
+    "yearly_downtime", "yearly_split_brain", "yearly_exposure", "misses_leader",
     "quiet_time", "quiet_downtime", "quiet_split_brain", "watch_length", "may_fail_by_chance",
 )  # fmt: skip
 

@@ -79,7 +79,7 @@ def would_matter(hidden: HiddenProblem | None, limited: Iterable[str]) -> bool:
 def find_unused_latency(metrics: Metrics) -> Iterator[Doubt]:
     """`network.latency` reaches no link, and could be longer than the latency between regions."""
     if latency := metrics.facts.start.unused_latency:
-        fix = {"network.latency": "0s", "network.regions.jitter": latency}
+        fix = {"network.latency": "0s", "network.regions.jitter": latency} if latency != "..." else {}
         yield Doubt({}, "network.latency", {"value": latency}, fix)
 
 

@@ -28,7 +28,6 @@ from sim.trace.expectation import (
 )
 from sim.trace.records import ReadsChecked, Violated
 
-PRECONDITION_FAILED = "precondition-failed"
 _NOT_OF_SAFETY = LIVENESS | {"exception", "uncaught_exception"}
 
 
@@ -61,7 +60,7 @@ def check_run(
         check = check_condition(metrics, doubts, expectation, "precondition", stated)
         if check.outcome == "failed":
             # A run without the `leader_changes: ">= 1"` that it requires has shown nothing either way.
-            check = check._replace(outcome="unknown", reason=PRECONDITION_FAILED)
+            check = check._replace(outcome="unknown", reason="precondition-failed")
         checks.append(check)
 
     for expectation in stated:
@@ -157,4 +156,4 @@ def _check_problems(metrics: Metrics, doubts: Sequence[Doubt]) -> Iterator[Check
 def misses_only_precondition(checks: Sequence[CheckResult]) -> bool:
     """Return whether a run has missed a precondition, and shows nothing else that could prevent a pass."""
     unmet = [check for check in checks if check.outcome != "ok" and not check.one_seed_suffices]
-    return {check.reason for check in unmet} == {PRECONDITION_FAILED}
+    return {check.kind for check in unmet} == {"precondition"}

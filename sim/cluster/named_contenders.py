@@ -5,8 +5,10 @@ seeds therefore needs one in which it leads, unless the scenario or the protocol
 """
 
 from collections.abc import Iterator
+from math import inf
 
 from protocols.api import Group
+from sim.faults.admin import Campaign, Transfer
 from sim.faults.reach import list_names
 from sim.rng.distributions import get_for_node
 from sim.rng.sampling import quantiles
@@ -17,8 +19,13 @@ def find_named_contenders(scenario: Scenario, group: Group) -> Iterator[tuple[in
     """Yield the index of each fault that names contenders which may lead, with those contenders."""
     named = [list_names(fault, group) for fault in scenario.faults]
     possible = _list_possible_leaders(scenario, group) if any(named) else []
-    for index, names in enumerate(named):
-        if contenders := tuple(node for node in possible if node in names):
+    chosen_ns = inf  # from when on the scenario has chosen its leader, as with `campaign: n1`
+    for fault, names in zip(scenario.faults, named, strict=True):
+        if names and isinstance(fault, Campaign | Transfer):
+            chosen_ns = min(chosen_ns, fault.first_time[1])
+    for index, fault in enumerate(scenario.faults):
+        contenders = tuple(node for node in possible if node in named[index])
+        if contenders and fault.first_time[1] < chosen_ns:
             yield index, contenders
 
 

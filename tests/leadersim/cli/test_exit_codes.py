@@ -121,7 +121,7 @@ def test_interruption_keeps_what_is_done(monkeypatch: pytest.MonkeyPatch, capsys
     out, err = capsys.readouterr()
     assert {"  FAILED", "  PASSED"} <= set(out.splitlines())
     assert "\nNOT FINISHED  Only 2 of 4 " in out
-    assert err == "leadersim: interrupted: 2 of 4 runs finished\n"
+    assert err == "leadersim: interrupted: 2 of 4 scenarios finished\n"
 
 
 def test_interruption_leaves_whole_json_lines(monkeypatch: pytest.MonkeyPatch, capsys: Capture) -> None:

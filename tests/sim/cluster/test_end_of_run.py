@@ -315,7 +315,7 @@ def test_a_lock_that_stays_free_after_a_release_in_the_watch_is_not_healthy() ->
 def test_a_note_names_a_fault_whose_end_the_run_did_not_see(ending: dict[str, str], count: int) -> None:
     _, _, result = ended({"at": "1s", "crash": "a follower", **ending})
 
-    assert len(result.metrics.facts.end.notes) == count
+    assert [finding.code for finding in result.findings].count("fault-effect") == count
 
 
 def test_messages_are_not_counted_during_the_extension() -> None:

@@ -38,6 +38,16 @@ def test_no_contender_is_named_if_the_scenario_or_the_protocol_says_who_leads(pr
     assert named(protocol, target, **keys) == ()
 
 
+def test_a_fault_that_chooses_the_leader_exempts_only_the_later_ones():
+    faults = (
+        {"at": "1s", "pause": "n2", "for": "1s"},
+        {"at": "3s", "campaign": "n1"},
+        {"at": "4s", "crash": "n3"},
+    )
+    scenario = leadersim.load(make_scenario(RAFT, "5s", *faults))
+    assert topology_of(scenario).start_record.named_contenders == ((0, ("n2",)),)
+
+
 def crash_n2(*later, **keys):
     first = {"at": "3s", "crash": "n2", "for": "1s"}
     return make_scenario({"name": "kubernetes", "nodes": 2}, "40s", first, *later, expect=LIMIT, **keys)

@@ -1,4 +1,4 @@
-# Right: 0.75 s in both, from the server's crash until the client leads again; PASSED.
+# Right, with seed 0: 0.75 s in both, from the server's crash until the client leads again; PASSED.
 schema: 3
 warm_up: 0s
 duration: 40s

@@ -18,5 +18,6 @@ faults:
 preconditions: [leader_changes >= 1]
 expect:
   leader_changes: 1
-  longest_outage: < 500ms
+  # A leader refuses writes until it abandons a transfer, which takes one election timeout.
+  longest_outage: < 1.2s
 liveness: {heal_at: 15s, within: 5s}
