@@ -112,7 +112,10 @@ class Stub:
 
 def config(schema: Schema) -> str:
     """Return the stub of `leadersim.config`."""
-    stub, keys = Stub(schema, ""), schema["properties"]
+    # A `Scenario` is one scenario, whereas a file may have several.
+    keys = {key: value for key, value in schema["properties"].items() if key != "incidents"}
+    schema = {**schema, "properties": keys, "required": ["duration", *schema["required"]]}
+    stub = Stub(schema, "")
     imports = [
         "from protocols.api import ProtocolSpec",
         "from sim.faults.base import Fault as _Fault",

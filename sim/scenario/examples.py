@@ -1,4 +1,4 @@
-"""The files in `scenarios/` that are built-in examples.
+"""The scenarios in `scenarios/` that are built-in examples.
 
 The `expect:` of an example applies only to the protocol that it was written for. In a checkout, users put
 their own files into the same folder, and those must keep their expectations. So the examples are listed here.
@@ -38,12 +38,12 @@ EXAMPLES = (
     "course/14-configuration.yaml",
     "course/15-rate-limiter.yaml",
     "course/16-comparison.yaml",
-    "design-review/east-lost.yaml",
-    "design-review/gc-pause.yaml",
-    "design-review/host-dies.yaml",
-    "design-review/link-cut.yaml",
-    "design-review/west-lost.yaml",
-    "design-review/witness-lost.yaml",
+    "design-review.yaml/east-lost",
+    "design-review.yaml/gc-pause",
+    "design-review.yaml/host-dies",
+    "design-review.yaml/link-cut",
+    "design-review.yaml/west-lost",
+    "design-review.yaml/witness-lost",
     "etcd/etcd-client-crash.yaml",
     "etcd/etcd-leader-crash-keeps-leases.yaml",
     "leases/consul-holder-partitioned.yaml",

@@ -25,7 +25,7 @@ from leadersim._cli import status
 from sim.kernel import run_limits
 from tests.e2e.damage import damaged
 from tests.support.paths import ROOT
-from tests.support.scenarios import all_scenarios
+from tests.support.scenarios import all_scenario_files
 
 FILES = int(os.environ.get("FILES", "2000"))
 SECONDS_MAX = 20
@@ -78,7 +78,7 @@ def _cases(folder: Path) -> list[tuple[int, Case]]:
     """Return every kind of file, with how often it is tried."""
     run(TOY, trace="summary").write(folder / "made")
     sweep(TOY, seeds=range(2), out=folder / "sweep", jobs=1)
-    scenarios = [path.read_bytes() for path in all_scenarios()]
+    scenarios = [path.read_bytes() for path in all_scenario_files()]
     tables = [
         b"latency_ms\n1\n2\n",
         b"from,to,rtt_ms\neu,us,80\nus,eu,82\n",

@@ -15,7 +15,7 @@ from leadersim._cli.commands.show import show
 from leadersim._explain.mitigations import mitigations
 from protocols import registry
 from sim.errors import ScenarioError
-from sim.scenario.finding import names
+from sim.scenario.finding import library
 from tests.support.paths import ROOT
 
 
@@ -70,10 +70,10 @@ def test_an_error_message_does_not_suggest_it() -> None:
 def test_no_shipped_example_sets_it() -> None:
     """A reader could not look it up."""
     used = {}
-    for name, file in names().items():
+    for file in library():
         block = yaml.safe_load(file.read_text("utf-8"))["protocol"]
         if isinstance(block, dict) and (keys := block.keys() & internal(block["name"])):
-            used[name] = keys
+            used[file] = keys
 
     assert used == {}
 

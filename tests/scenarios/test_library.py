@@ -16,6 +16,7 @@ from leadersim._run.loading import load
 from protocols.registry import BUILT_IN
 from sim.scenario import find
 from sim.scenario.examples import EXAMPLES
+from sim.scenario.incidents import split_incident
 from tests.support.answers import too_wide
 from tests.support.paths import ROOT
 from tests.support.scenarios import all_scenarios
@@ -25,7 +26,7 @@ FOLDER = ROOT / "scenarios"
 FILES = {f"{path.parent.name}/{path.name}": path for path in all_scenarios()}
 FLAGS = {"0": [], "42": ["-X", "dev"]}
 """The flags of the interpreter for each hash seed. In the developer mode, messages are frozen."""
-FOR_ANY_PROTOCOL = ("comparison/", "design-review/")
+FOR_ANY_PROTOCOL = ("comparison/", "design-review.yaml/")
 SEEDS = range(10, 18)
 BROKEN_GUARANTEE = {"invariant-violated", "uncaught-exception", "same-term"}
 """The codes of the findings that no seed may cause, unless the scenario expects them."""
@@ -47,7 +48,8 @@ def test_scenario_passes_with_its_own_seed(name: str) -> None:
     assert scenario.name == Path(name).stem
     assert scenario.description.endswith(".")
     assert scenario.preconditions or name.startswith(FOR_ANY_PROTOCOL)
-    assert not re.search("^seed: [0-9]+$", FILES[name].read_text("utf-8"), re.MULTILINE), "say why this seed"
+    text = split_incident(FILES[name])[0].read_text("utf-8")
+    assert not re.search("^seed: [0-9]+$", text, re.MULTILINE), "say why this seed"
     assert list_reasons(result.verdict) == ()
     assert list_expected(result.verdict) or name.startswith(FOR_ANY_PROTOCOL)  # these check none
     assert_passed_means_safe(result)
@@ -125,7 +127,8 @@ def test_readme_has_one_line_for_each_built_in_scenario() -> None:
     text = (FOLDER / "README.md").read_text("utf-8")
     listed = re.findall(r"^\| \[[a-z0-9-]+\]\(([a-z0-9/-]+\.yaml)\) \|", text, re.MULTILINE)
 
-    assert sorted(listed) == sorted(path.relative_to(FOLDER).as_posix() for path in find([FOLDER]))
+    files = [split_incident(path)[0] for path in find([FOLDER])]
+    assert sorted(listed) == sorted(path.relative_to(FOLDER).as_posix() for path in files)
 
 
 def test_every_shipped_scenario_is_listed_as_an_example() -> None:

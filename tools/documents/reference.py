@@ -74,8 +74,9 @@ def describe_scenarios() -> Iterator[str]:
         "workload": "[Workloads](protocols.md#workloads)",
         "preconditions": "list of [conditions](syntax.md#conditions)",
         "expect": "[conditions](syntax.md#conditions)",
+        "incidents": "[scenarios by name](syntax.md#incidents)",
     }
-    yield from _tabulate_keys(SCHEMA["properties"], SCHEMA["required"], elsewhere)
+    yield from _tabulate_keys(SCHEMA["properties"], ["duration", *SCHEMA["required"]], elsewhere)
     faults = [_resolve(each) for each in SCHEMA["properties"]["faults"]["items"]["oneOf"] if "$ref" in each]
     # Most faults have `for`, and some require it, but it is never their action.
     common = set.intersection(*(set(each["properties"]) for each in faults)) | {"for"}

@@ -7,7 +7,6 @@ import webbrowser
 from collections.abc import Callable
 from contextlib import suppress
 from functools import partial
-from pathlib import Path
 from typing import TYPE_CHECKING
 
 import click
@@ -59,6 +58,7 @@ def play(
     from leadersim._play.playground import FREE_PLAY, Playground, open_source
     from leadersim._play.server import PlayServer
     from leadersim._play.source import find_source
+    from leadersim._run.loading import find_only_scenario
 
     if len(protocols) > 1:
         raise click.UsageError("--protocol takes one name here; the page has tabs for the others")
@@ -72,7 +72,8 @@ def play(
     if is_link:
         read = partial(Playground, open_source(find_source(fragment)).source, trust)
     else:
-        read = partial(Playground.read, _file(scenario), overrides, request.protocol, request.trusted, seed)
+        file = find_only_scenario(scenario)
+        read = partial(Playground.read, file, overrides, request.protocol, request.trusted, seed)
     own = read().own  # report scenario errors in the terminal
     say(f"{own.name}: {' '.join((own.title or own.description).split())}")
     with _listening(partial(PlayServer, read, secrets.token_urlsafe(16)), port) as server:
@@ -83,15 +84,6 @@ def play(
         with suppress(KeyboardInterrupt):
             server.serve_forever()
     return Exit.PASS
-
-
-def _file(scenario: str) -> Path:
-    from sim.scenario import find
-
-    files = find([scenario])
-    if len(files) > 1:
-        raise UserError(f"{scenario}: expected one scenario, found {len(files)}")
-    return files[0]
 
 
 def _listening(serve: Callable[[int], PlayServer], port: int | None) -> PlayServer:

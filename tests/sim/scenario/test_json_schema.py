@@ -14,7 +14,7 @@ import pytest
 from leadersim._run.loading import loads
 from sim.scenario.finding import folder
 from tests.sim.scenario.schema_validation import SCHEMA, mistakes, validator
-from tests.support.scenarios import all_scenarios
+from tests.support.scenarios import all_scenario_files
 
 FULL = """\
 # yaml-language-server: $schema=../scenario.schema.json
@@ -122,7 +122,7 @@ def test_the_full_scenario_is_valid_for_both() -> None:
 @pytest.mark.slow
 def test_every_shipped_scenario_is_valid_for_the_schema() -> None:
     """An editor shows no mistake in a scenario, and finds its schema in the first line."""
-    for path in all_scenarios():
+    for path in all_scenario_files():
         text = path.read_text(encoding="utf-8")
         schema = Path(os.path.relpath(folder() / "scenario.schema.json", path.parent)).as_posix()
 
