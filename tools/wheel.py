@@ -37,7 +37,7 @@ from dataclasses import replace
 import analysis, protocols, sim
 from leadersim import _sweep as sweeps, protocol
 assert analysis.MINE and protocols.MINE and sim.MINE
-sweeps.pool_choice.SERIAL_S = sweeps.planning.PROBE_S = 0  # start workers even for a little work
+sweeps.pool_choice.SERIAL_S = sweeps.running.PROBE_S = 0  # start workers even for a little work
 SPEC = replace(protocol.get("raft"), name="mine")
 with open("processes", "a") as file:
     print(os.getpid(), file=file)

@@ -30,7 +30,8 @@ def merge_findings(
         source, shown = max(reversed(alike), key=lambda pair: (pair == deciding, _size(pair[1])))
         owners = list(dict.fromkeys(summary for summary, _ in alike))
         short_place = describe(owners)
-        if len(owners) > 1 and any(finding.fields != shown.fields for _, finding in alike):
+        is_of_band = source.incident != source.scenario
+        if is_of_band or (len(owners) > 1 and any(finding.fields != shown.fields for _, finding in alike)):
             short_place += f" (shown for {names[source]})"
         place = ", ".join(names[summary] for summary in owners)
         found.append(replace(shown, place=place, short_place=short_place))

@@ -18,13 +18,14 @@ from protocols.api import SECOND
 _COLUMNS = (
     "yearly_downtime", "yearly_split_brain", "yearly_exposure", "misses_leader",
     "quiet_time", "quiet_downtime", "quiet_split_brain", "watch_length", "may_fail_by_chance",
+    "yearly_incidents", "yearly_leader_changes", "quiet_leader_changes",
 )  # fmt: skip
 
 
 def measure_for_year(facts: Facts) -> Row:
     """Return the columns of `runs` for a year. They are None if the run has faults, but no `occurs`."""
     start = facts.start
-    row: Row = dict.fromkeys(_COLUMNS)
+    row: Row = dict.fromkeys(_COLUMNS) | {"band_of": start.band_of, "band_share": start.band_share}
     if not counts_for_year(facts):
         return row
     spans = list_incident(facts)
@@ -51,6 +52,7 @@ def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
     downtime_s = (facts.availability.downtime_ns + facts.downtime_after_end_ns) / SECOND
     downtime_s += measure_delay_s(facts)
     split_s = _measure_split_brain_ns(facts, 0, facts.duration_ns) / SECOND
+    changes: float = _count_changes(facts, 0, facts.duration_ns + 1)
 
     further_s = max(0, start.lasts_ns - (to_ns - from_ns)) / SECOND
     if further_s and to_ns - from_ns >= 2 * start.settling_ns:
@@ -58,15 +60,19 @@ def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
         scale = further_s / (to_ns - middle_ns)
         downtime_s += scale * measure_downtime_ns(facts.timeline, middle_ns, to_ns)
         split_s += scale * _measure_split_brain_ns(facts, middle_ns, to_ns)
+        changes += scale * SECOND * _count_changes(facts, middle_ns, to_ns)
 
     begun_ns = spans[0].from_ns if spans else 0
     last_ns = max((span.to_ns for span in spans), default=facts.duration_ns)
     over_ns = max(min(last_ns + start.watch_ns, facts.duration_ns), facts.end.last_repair_ns)
     whole_s = (over_ns - begun_ns) / SECOND + further_s
+    per_year = start.incidents_per_year * start.band_share
     return {
-        "yearly_downtime": start.incidents_per_year * downtime_s,
-        "yearly_split_brain": start.incidents_per_year * split_s,
-        "yearly_exposure": start.incidents_per_year * max(whole_s, downtime_s),
+        "yearly_incidents": per_year,
+        "yearly_downtime": per_year * downtime_s,
+        "yearly_split_brain": per_year * split_s,
+        "yearly_leader_changes": per_year * changes,
+        "yearly_exposure": per_year * max(whole_s, downtime_s),
     }
 
 
@@ -81,9 +87,14 @@ def _measure_quiet_time(facts: Facts, spans: list[FaultSpan]) -> Row:
         "quiet_time": (to_ns - from_ns) / SECOND,
         "quiet_downtime": measure_downtime_ns(facts.timeline, from_ns, to_ns) / SECOND,
         "quiet_split_brain": _measure_split_brain_ns(facts, from_ns, to_ns) / SECOND,
+        "quiet_leader_changes": float(_count_changes(facts, from_ns, to_ns)),
         "watch_length": start.watch_ns / SECOND,
         "may_fail_by_chance": start.background_faults,
     }
+
+
+def _count_changes(facts: Facts, from_ns: int, to_ns: int) -> int:
+    return sum(each.new is not None and from_ns <= each.to_ns < to_ns for each in facts.leader_changes)
 
 
 def _measure_split_brain_ns(facts: Facts, from_ns: int, to_ns: int) -> int:

@@ -1,13 +1,15 @@
 """The plot of an average year: a bar of downtime for each design, divided by cause."""
 
 from collections.abc import Iterator, Sequence
+from typing import Any
 
 import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.ticker import FixedLocator, MaxNLocator, MultipleLocator
 
 from analysis.compare.dimensions import find_varied_dimensions
-from analysis.compare.year import Year
+from analysis.compare.year.target import allow_downtime_s, format_target, judge_year
+from analysis.compare.year.totals import Year
 from analysis.formatting import format_value
 from analysis.plots.style import (
     HATCHES,
@@ -33,7 +35,8 @@ from analysis.tables.per_run import Source, as_sweep
 from sim.escaping import escape
 from sim.trace.records import YEAR_S
 
-_UNITS_S = {"days": 86_400, "hours": 3600, "minutes": 60, "seconds": 1}
+TARGET_LINE: dict[str, Any] = {"color": "tab:red", "linestyle": (0, (6, 3)), "linewidth": 1}
+UNITS_S = {"days": 86_400, "hours": 3600, "minutes": 60, "seconds": 1}
 _MAX_GAPS = 3
 _LONGEST_WHISKER = 4
 """The axis ends at this multiple of the longest bar, or a vague confidence limit would hide the bars."""
@@ -47,7 +50,7 @@ def year(source: Source, *, ax: Axes | None = None) -> Axes:
     A whisker reaches to the upper 95% confidence limit of the downtime. The upper axis shows the availability
     that goes with each downtime. If a design's year is unknown, its bar is a lower bound with an arrow.
 
-    The x coordinate is in seconds, so `ax.axvline(0.0005 * 365 * 86400)` marks a target of 99.95%. The bars
+    A dashed line marks the target, if one was required. The x coordinate is in seconds, and the bars
     are at y = 0, 1, 2 and so on, from the top.
 
     Args:
@@ -67,7 +70,8 @@ def year(source: Source, *, ax: Axes | None = None) -> Axes:
         >>> ax.get_xlabel()
         'downtime in an average year (seconds)'
     """
-    years = as_sweep(source)._years
+    sweep = as_sweep(source)
+    years = sweep._years
     if not years:
         return placeholder(axes_or_new(ax), "no scenario says how often it occurs")
     names = _name_designs(years)
@@ -76,11 +80,16 @@ def year(source: Source, *, ax: Axes | None = None) -> Axes:
     rows_em = measure_rows_em(names, gap_em=2.2)
     ax = axes_or_new(ax, 11 + rows_em + 0.7 * len(styles) + 2.4 * len(notes))
     for y, design in enumerate(years):
-        _draw_design(ax, y, design, styles)
+        _draw_design(ax, y, design, styles, sweep._target)
     label_rows(ax, names)
     longest_s = max(design.downtime for design in years)
     highest_s = max(design.downtime if design.gaps else design.downtime_high for design in years)
-    _scale(ax, 1.05 * (min(highest_s, _LONGEST_WHISKER * longest_s) or highest_s) or 1)
+    end_s = min(highest_s, _LONGEST_WHISKER * longest_s) or highest_s
+    if sweep._target is not None:
+        end_s = max(end_s, allow_downtime_s(sweep._target))
+        ax.axvline(allow_downtime_s(sweep._target), **TARGET_LINE)
+        notes.append(f"The dashed line is the target of {format_target(sweep._target)}.")
+    _scale(ax, 1.05 * end_s or 1)
     legend_below(ax, [swatch(truncate(escape(cause), 60), *style) for cause, style in styles.items()])
     return footnote(ax, notes)
 
@@ -106,7 +115,9 @@ def _choose_styles(years: Sequence[Year]) -> dict[str, tuple[str, str]]:
     return causes
 
 
-def _draw_design(ax: Axes, y: int, design: Year, styles: dict[str, tuple[str, str]]) -> None:
+def _draw_design(
+    ax: Axes, y: int, design: Year, styles: dict[str, tuple[str, str]], target: float | None
+) -> None:
     left_s = 0.0
     for cause, style in styles.items():
         if downtime_s := design.downtimes.get(cause):
@@ -122,6 +133,8 @@ def _draw_design(ax: Axes, y: int, design: Year, styles: dict[str, tuple[str, st
         whisker = np.array([[0], [max(0, design.downtime_high - design.downtime)]])
         ax.errorbar(design.downtime, y, xerr=whisker, color=grey(INK), linewidth=0.8, capsize=em(0.3))
         lines = [f"{total}, ≤ {format_value(design.downtime_high, 'seconds')}"]
+    if target is not None:
+        lines.append(judge_year(design, target))
     # A design must not win because it has two leaders, or loses data.
     if design.split_brain_time:
         lines.append("with split brain")
@@ -130,10 +143,15 @@ def _draw_design(ax: Axes, y: int, design: Year, styles: dict[str, tuple[str, st
     annotate_row(ax, y, "\n".join(lines))
 
 
+def choose_unit(end_s: float) -> str:
+    """Return the name of the unit in `UNITS_S` that suits an axis of this length."""
+    return next((name for name, unit_s in UNITS_S.items() if end_s >= 10 * unit_s), "seconds")
+
+
 def _scale(ax: Axes, end_s: float) -> None:
     """Label the x axis in a unit that suits its length, and add the axis of availability."""
-    name = next((name for name, unit_s in _UNITS_S.items() if end_s >= 10 * unit_s), "seconds")
-    unit_s = _UNITS_S[name]
+    name = choose_unit(end_s)
+    unit_s = UNITS_S[name]
     first, second, *_ = MaxNLocator(6, steps=[1, 2, 5, 10]).tick_values(0, end_s / unit_s)
     ax.xaxis.set_major_locator(MultipleLocator((second - first) * unit_s))
     ax.xaxis.set_major_formatter(lambda value, _: f"{value / unit_s:g}")
@@ -155,6 +173,11 @@ def _list_notes(years: Sequence[Year]) -> Iterator[str]:
     yield "Incidents are assumed not to overlap."
     if not all(design.gaps for design in years):
         yield "Whiskers and ≤ give the upper 95% confidence limit. It covers the seeds, but not the rates."
+    yield from list_gaps(years)
+
+
+def list_gaps(years: Sequence[Year]) -> Iterator[str]:
+    """Yield the first reasons why any of the years is unknown, as the notes of a plot."""
     gaps = list(dict.fromkeys(gap.reason for design in years for gap in design.gaps))
     for gap in gaps[:_MAX_GAPS]:
         yield truncate(escape(f"Unknown, because {gap}."), 300)

@@ -58,12 +58,14 @@ def combine(parts: Sequence[Result | Sweep], paths: Sequence[Path] = ()) -> Swee
             row.summary.varied = row.summary.varied | {SETTINGS: labels[number]}
     _align_settings([row.summary for row in rows])
 
+    targets = [sweep._target for sweep in sweeps.values() if sweep._target is not None]
     return Sweep(
         [row.summary for row in rows],
         planned=sum(max(sweep.planned, sweep._finished) for sweep in sweeps.values()),
         _scenarios={row.summary: row.values for row in rows},
         _results={row.summary: row.results for row in rows if row.results},
         notices=_merge_notices([sweep.notices for sweep in sweeps.values()]),
+        _target=max(targets, default=None),
     )
 
 

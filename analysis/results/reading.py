@@ -17,7 +17,9 @@ def read(path: Path, leave_out: Collection[str] = ()) -> Result | Sweep:
     if sweeps.is_sweep(path):
         _refuse_runs_below(path)
         saved = sweeps.read(path)
-        return Sweep(list(saved.scenarios), saved.planned, saved.scenarios, notices=saved.notices)
+        return Sweep(
+            list(saved.scenarios), saved.planned, saved.scenarios, notices=saved.notices, _target=saved.target
+        )
     folders = run_folders(path)
     if not folders:
         _refuse_runs_below(path)

@@ -12,10 +12,13 @@ from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 from analysis.compare import differences
+from analysis.compare.cases import is_whole_year
 from analysis.compare.comparison import Comparison
 from analysis.compare.limits import Limit, check_limits
 from analysis.compare.three_results import results_of
-from analysis.compare.year import Year, describe_years, list_years, report_gaps
+from analysis.compare.year.table import conclude_years, describe_years, report_gaps
+from analysis.compare.year.target import judge_year, report_target
+from analysis.compare.year.totals import Year, list_years
 from analysis.measures.columns import (
     CHECKS,
     KEY,
@@ -87,6 +90,7 @@ class Sweep(HasVerdict, Displayable):
     draw: Callable[[Sweep, Path | str | None, str | None, str | None], Axes] | None = None
     notices: Sequence[Finding] = ()
     _identity: Mapping[str, Any] = field(default_factory=dict)  # of the plan, if known when the runs began
+    _target: float | None = None  # the availability that a year was required to have
 
     @cached_property
     def _summary(self) -> Summary | Comparison:
@@ -111,13 +115,26 @@ class Sweep(HasVerdict, Displayable):
         """The keys and values of the scenario behind each row of `configurations`, for `leadersim.run`."""
         return [self._scenarios.get(summary, {}) for summary in self._summaries]
 
-    @property
+    @cached_property
     def _all_notices(self) -> Sequence[Finding]:
+        of_target = () if self._target is None else report_target(self._years, self._target)
+        return [*self._notices_on_runs, *of_target]
+
+    @property
+    def _notices_on_runs(self) -> Sequence[Finding]:
         return [self._missing_runs, *self.notices] if self.unfinished else self.notices
 
     @cached_property
     def _years(self) -> list[Year]:
-        return list_years(self._summaries, self._scenarios, self._all_notices)
+        return list_years(self._summaries, self._scenarios, self._notices_on_runs)
+
+    @property
+    def _is_review(self) -> bool:
+        """Whether it adds up several rows to each year, which then replaces them on screen and in plots."""
+        return len(self._years) < len(self._summaries) and is_whole_year(self.scenarios)
+
+    def _list_totals(self, year: Year) -> Row:
+        return year.as_row() | {"target": "" if self._target is None else judge_year(year, self._target)}
 
     @property
     def _finished(self) -> int:
@@ -259,7 +276,7 @@ class Sweep(HasVerdict, Displayable):
         values = {"runs": listed.runs, **listed.as_dict(), **self._answer().as_dict()}
         if self._years:
             values["year"] = [
-                {"protocol": year.first.protocol, "vary": year.first.varied} | year.as_row()
+                {"protocol": year.first.protocol, "vary": year.first.varied} | self._list_totals(year)
                 for year in self._years
             ]
         return values
@@ -287,7 +304,7 @@ class Sweep(HasVerdict, Displayable):
             [0, 1]
         """
         scenarios = dict(zip(self._summaries, self.scenarios, strict=True))
-        saved = sweeps.SavedSweep(scenarios, self.planned or self._finished, self.notices)
+        saved = sweeps.SavedSweep(scenarios, self.planned or self._finished, self.notices, self._target)
         sweeps.write(Path(expand_home(path)), saved, self._identity)
 
     def plot(
@@ -295,7 +312,8 @@ class Sweep(HasVerdict, Displayable):
     ) -> Axes:
         """Draw the election time, split brain and availability of all configurations.
 
-        See `leadersim.plots.comparison` for how to read the plot.
+        See `leadersim.plots.comparison` for how to read the plot. If the scenarios make up a year, and you
+        pass neither `x` nor `metric`, this draws `leadersim.plots.review` instead.
 
         Args:
             path: A file in which to save the plot, such as "plot.svg" or "plot.png".
@@ -371,7 +389,7 @@ class Sweep(HasVerdict, Displayable):
 
         if not self._years:
             raise UserError("no scenario says how often it occurs; add a line such as `occurs: 4/year`")
-        rows = build_frame([year.as_row() for year in self._years], YEAR)
+        rows = build_frame([self._list_totals(year) for year in self._years], YEAR)
         rows["causes"] = pd.Series([dict(year.downtimes) for year in self._years])
         return self._frame([year.first for year in self._years], rows).drop(columns="scenario")
 
@@ -564,12 +582,12 @@ class Sweep(HasVerdict, Displayable):
     def _answer(self, verbose: bool = False) -> Answer:
         answer = self._summary.answer(verbose)
         if self._years:
-            year = describe_years(self._years, self._scenarios, verbose)
-            answer = replace(answer, figures=[*answer.figures, year], findings=self.findings)
-        if answer.conclusion and any(year.gaps for year in self._years):
-            answer = replace(
-                answer, conclusion=answer.conclusion.add("See the warning about an unknown year.")
-            )
+            year = describe_years(self._years, self._target, verbose)
+            rows = () if self._is_review and not verbose else answer.figures
+            tabulated = answer.tabulated if rows else ()
+            answer = replace(answer, figures=[year, *rows], findings=self.findings, tabulated=tabulated)
+        if answer.conclusion:
+            answer = replace(answer, conclusion=conclude_years(answer.conclusion, self._years, self._target))
         if isinstance(self._summary, Summary) and answer.steps:
             answer = replace(answer, steps=[*self._summary.list_steps("sweep.result()")])
         if not self.unfinished:

@@ -20,7 +20,7 @@ ACCEPTED = ("pass", "unsafe_as_expected")
 """The verdicts with which a command exits with 0, and a test passes."""
 _REMARKS_ON_A_SWEEP = ("unequal-timeouts", "unequal-nodes", "sweep-resumed", "saved-files")
 """The notices with which a sweep can still pass."""
-_FAILURES_BESIDE_RUNS = ("step-file-failed", "not-deterministic")
+_FAILURES_BESIDE_RUNS = ("step-file-failed", "not-deterministic", "target-missed")
 """The notices with which it fails."""
 
 
@@ -106,7 +106,7 @@ def check_notice(code: str, fields: Mapping[str, object]) -> list[CheckResult]:
     """
     if code in _REMARKS_ON_A_SWEEP:
         return []
-    check = report_unknown("runs", code, **fields)
+    check = report_unknown("target" if code.startswith("target-") else "runs", code, **fields)
     return [check._replace(outcome="failed") if code in _FAILURES_BESIDE_RUNS else check]
 
 

@@ -22,6 +22,9 @@ def find_year_gap(facts: Facts) -> str:
     remedy = "end its faults within the run, with `for`"
     if not start.lasts_ns:
         remedy += ", and state their real length in `lasts`"
+    outlasting = [span.start.category for span in spans if span.start.fault in facts.end.unseen_ends]
+    if outlasting and (facts.ends_in_outage or set(outlasting) != {"crash"}):
+        return "outlasts its runs; shorten `for` and state the real length in `lasts`, or raise `duration`"
     if to_ns - from_ns < needed_ns:
         gap = f"needs all its faults in effect for {ceil(needed_ns / SECOND)}s, to show their lasting harm"
         return gap + ("; give faults of other lengths or times a scenario each" if len(spans) > 1 else "")

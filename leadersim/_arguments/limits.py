@@ -1,6 +1,7 @@
-"""Parses `require`, the limits on the change from one folder of results to the others."""
+"""Parses `require`: a target for a year, or limits on the change from one folder of results to others."""
 
 import re
+from collections.abc import Collection
 
 from analysis.compare.limits import LIMITED, Limit
 from analysis.measures.metrics import METRICS
@@ -8,11 +9,33 @@ from protocols.api import SECOND
 from sim.errors import UserError
 from sim.syntax import quantities
 from sim.syntax.base import nearest
-from sim.trace.expectation import HIGHER_IS_BETTER
+from sim.trace.expectation import HIGHER_IS_BETTER, split_suffix
 from sim.trace.wording import join_words
 
 _CONDITION = re.compile(r"\s*([\w.]+)\s*([<>=!]*)\s*([+-]?)\s*(.*?)\s*", re.DOTALL)
 _NUMBER = r"[0-9]{1,9}(\.[0-9]{1,9})?"
+
+
+def is_target(condition: str) -> bool:
+    """Return whether a condition is on the availability itself, and not on its change."""
+    match = _CONDITION.fullmatch(condition)
+    return match is not None and match[1] == "availability" and not match[3]
+
+
+def read_target(conditions: Collection[str]) -> float | None:
+    """Parse one condition such as "availability >= 99.95%", or none. Raise UserError for anything else."""
+    if not conditions:
+        return None
+    condition, *others = dict.fromkeys(conditions)
+    if others:
+        raise UserError(f"a year can have only one target, but there are {condition!r} and {others[0]!r}")
+    match = re.fullmatch(rf"\s*availability\s*>=?\s*({_NUMBER})\s*%\s*", condition)
+    if match is None or not 0 < float(match[1]) < 100:
+        raise UserError(
+            f"the target {condition!r} must be an availability below 100%; write it like this: "
+            "'availability >= 99.95%'"
+        )
+    return float(match[1]) / 100
 
 
 def read_limit(condition: str) -> Limit:
@@ -51,7 +74,7 @@ def read_limit(condition: str) -> Limit:
 
 
 def _describe_wrong_metric(name: str) -> str:
-    if name in METRICS or name.rpartition(".")[0] in METRICS:
+    if name in METRICS or split_suffix(name)[0] in METRICS:
         return (
             f"only the mean of {join_words(LIMITED, 'or')} can be compared, as in 'election_time <= +5%'; "
             f"limit {name} under `expect:` in the scenario"

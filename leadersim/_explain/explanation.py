@@ -35,13 +35,13 @@ from leadersim._run.loading import from_dict, load
 from leadersim._run.notebook_progress import progress
 from leadersim._run.replay_command import find_command
 from leadersim._run.single import rerun, run_as_written
-from leadersim._sweep.judging import judge_seeds
+from leadersim._sweep.judging import run_and_judge
 from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
 from leadersim._sweep.pool_choice import pool_for
 from leadersim._sweep.user_code import UserCode
 from protocols.api import ProtocolSpec
 from sim.attempt import EXCEPTION, attempt_twice, not_deterministic
-from sim.errors import UserError
+from sim.errors import SweepLost, UserError
 from sim.interface import one_call
 from sim.invariants import PROPERTIES
 from sim.kernel.run_limits import EVENTS_MAX, work_s
@@ -109,8 +109,10 @@ def explain(
 
 def explain_loaded(loaded: Scenario, seed: int | None, jobs: int | None, report: Report) -> Explanation:
     """Do what `explain` does, and `report` the story before the reruns start, and then what they find."""
+    if seed is None:
+        loaded, seed = _find_shown_run(loaded, jobs)
     case = {key: value for key, value in loaded.as_dict().items() if key not in YEAR_KEYS}
-    case["seed"] = _find_shown_seed(loaded, jobs) if seed is None else seed
+    case["seed"] = seed
     case.setdefault("warm_up", write_warm_up(loaded))
     origin = find_command(loaded)
     code = UserCode.of(case)
@@ -123,16 +125,22 @@ def explain_loaded(loaded: Scenario, seed: int | None, jobs: int | None, report:
         return call_in_new_process(partial(_explain_saved_files, case, origin, jobs), code)
 
 
-def _find_shown_seed(scenario: Scenario, jobs: int | None) -> int:
-    """Return the seed of the run that `leadersim run` shows."""
+def _find_shown_run(scenario: Scenario, jobs: int | None) -> tuple[Scenario, int]:
+    """Return the row and the seed of the run that `leadersim run` shows."""
+    shown = scenario, scenario.seed
+
+    def run(row: Scenario, seed: int) -> Result:
+        nonlocal shown
+        shown = row, seed
+        return rerun(row, seed, "digest")
+
     try:
-        first = rerun(scenario, scenario.seed, "digest")
-    except UserError:
+        run_and_judge(run, load(scenario), jobs)
+    except UserError, SweepLost:
         raise
     except Exception:  # which is what there is to explain
-        return scenario.seed
-    judgement = judge_seeds(first, jobs)
-    return judgement.shown_seed if judgement else scenario.seed
+        return shown
+    return shown
 
 
 def _explain_saved_files(case: Case, origin: ReplayCommand, jobs: int | None) -> Explanation:

@@ -15,7 +15,10 @@ def draw(sweep: Sweep, path: Path | str | None, x: str | None, metric: str | Non
     """Draw the results of a sweep, and save the figure if there is a path."""
     from analysis import plots  # imported late, since matplotlib takes long to load
 
-    ax = plots.draw_comparison(sweep, x=x, metric=metric)
+    if sweep._is_review and x is None and metric is None:
+        ax = plots.review(sweep)
+    else:
+        ax = plots.draw_comparison(sweep, x=x, metric=metric)
     if path is not None:
         plots.save(ax, path)
     return ax

@@ -14,13 +14,17 @@ from analysis.summary.rows import checks_in
 from analysis.summary.runs import TABLES
 from analysis.summary.shown_run import Judgement
 from analysis.summary.summary import Summary, find_fix
+from analysis.verdict.check import rank_of
 from analysis.verdict.one_run import misses_only_precondition
 from analysis.verdict.problems import expects_problem
 from leadersim._run.excuses import report_excuses_in_test
-from leadersim._sweep.planning import SweepPlan, plan, run_sweep
+from leadersim._sweep.incident_rows import load_rows
+from leadersim._sweep.planning import SweepPlan, plan
+from leadersim._sweep.running import run_sweep
+from leadersim.config import Scenario
 from sim.faults.reach import may_miss_leader
 from sim.run import topology_of
-from sim.scenario import Scenario
+from sim.scenario import model
 from sim.scenario.model import SEED_MAX
 from sim.trace.expectation import count_runs_needed, default_runs
 
@@ -39,24 +43,32 @@ def _ignore(done: int, total: int) -> None:
 
 
 def run_and_judge(
-    run: Callable[[int], Result], seed: int, jobs: int | None = None, report: ReportProgress = _ignore
+    run: Callable[[Scenario, int], Result],
+    scenario: Scenario,
+    jobs: int | None = None,
+    report: ReportProgress = _ignore,
 ) -> Result:
     """Return the run that stands for a scenario, with the verdict of all its seeds.
 
     Args:
-        run: Returns the result of a seed. It is called for the first one, and for the one that is shown.
-        seed: The scenario's own seed.
+        run: Returns the result of a scenario and a seed. The last call is for the run that is shown.
+        scenario: The scenario. If it has `occurs`, the worst of its rows stands for it.
         jobs: The number of processes for the other seeds, as for `sweep`.
         report: Is told of the progress.
     """
-    result = run(seed)
-    judgement = judge_seeds(result, jobs, report)
-    if judgement is None:
-        return result
-    if judgement.shown_seed != seed:
-        result = run(judgement.shown_seed)
-    result = result._with_judgement(judgement)
-    report_excuses_in_test([result._summary])
+    judged = []
+    for row in load_rows(scenario, scenario, (), None, True):
+        first = run(row, scenario.seed)
+        judgement = judge_seeds(first, jobs, report)
+        judged.append((row, first if judgement is None else first._with_judgement(judgement)))
+    row, result = min(judged, key=lambda pair: rank_of(pair[1].status))
+    judgement = result._judgement
+    seed = scenario.seed if judgement is None else judgement.shown_seed
+    if seed != scenario.seed or row is not judged[-1][0]:
+        result = run(row, seed)
+    if judgement is not None:
+        result = result._with_judgement(judgement)
+        report_excuses_in_test([result._summary])
     return result
 
 
@@ -72,7 +84,7 @@ def judge_seeds(first: Result, jobs: int | None, report: ReportProgress = _ignor
     if wanted == 1:
         return None
 
-    planned = plan(scenario, seeds=_list_seeds(first.seed, 0, wanted))
+    planned = plan(scenario, seeds=_list_seeds(first.seed, 0, wanted), as_written=True)
     chunks = [Chunk(first._list_rows(planned.metrics, TABLES))]
     asked = [first.seed] if "seed" in scenario.model_fields_set else []
     done = 1
@@ -89,7 +101,7 @@ def judge_seeds(first: Result, jobs: int | None, report: ReportProgress = _ignor
     return Judgement.of(summary, first.notices, first.seed, left_out=done - summary.runs)
 
 
-def _count_runs(scenario: Scenario, affordable: int) -> int:
+def _count_runs(scenario: model.Scenario, affordable: int) -> int:
     """Return with how many seeds to begin, if the budget allows so many."""
     percentiles = [each.percentile for each in scenario.expect if each.percentile]
     fewest = max(map(count_runs_needed, percentiles), default=1)

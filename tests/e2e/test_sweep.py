@@ -21,7 +21,7 @@ SMALL_PARTS = """\
 import analysis.saved.store
 import leadersim._sweep
 analysis.saved.store.SAVE_AFTER_S = 0.0
-leadersim._sweep.planning.PROBE_S = 0.0
+leadersim._sweep.running.PROBE_S = 0.0
 leadersim._sweep.pool_choice.SERIAL_S = 0.0
 leadersim._sweep.dispatch.TARGET_S = 0.05
 """
@@ -97,7 +97,7 @@ def test_rows_are_the_same_for_any_number_of_jobs(
     toy: Path, tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """The rows have the same digests, and come in the order of configurations and seeds."""
-    for limit in ("planning.PROBE_S", "pool_choice.SERIAL_S", "dispatch.TARGET_S"):
+    for limit in ("running.PROBE_S", "pool_choice.SERIAL_S", "dispatch.TARGET_S"):
         monkeypatch.setattr(f"leadersim._sweep.{limit}", 0.0)
     arguments = ("run", toy, "--seeds", "5..14", "--vary", "network.loss=0%,2%")
     for jobs in ("1", "2"):

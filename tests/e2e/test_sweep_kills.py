@@ -73,7 +73,7 @@ def test_a_sweep_has_the_same_rows_whichever_process_is_killed(
     """Whoever is killed: the sweep, a worker, the server that forks them, a second writer."""
     monkeypatch.setattr(dispatch, "TARGET_S", 0.02)  # small parts, so that there are many moments
     monkeypatch.setattr(dispatch, "LEAST_S", 0.01)
-    monkeypatch.setattr("leadersim._sweep.planning.PROBE_S", 0.01)
+    monkeypatch.setattr("leadersim._sweep.running.PROBE_S", 0.01)
     monkeypatch.setattr("leadersim._sweep.pool_choice.SERIAL_S", 0.0)
     made = plan(TOY, seeds=range(60))
     list(run_sweep(made, made.store(tmp_path / "whole", resume=False), jobs=1))

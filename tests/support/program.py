@@ -27,7 +27,7 @@ def script(folder: Path, code: str) -> Path:
 
 
 ALWAYS_WORKERS = (
-    "import leadersim._sweep\nleadersim._sweep.pool_choice.SERIAL_S = leadersim._sweep.planning.PROBE_S = 0\n"
+    "import leadersim._sweep\nleadersim._sweep.pool_choice.SERIAL_S = leadersim._sweep.running.PROBE_S = 0\n"
 )
 """Code after which even the shortest sweep starts worker processes."""
 COMMAND = f"{ALWAYS_WORKERS}from leadersim._cli import main\nmain()\n"

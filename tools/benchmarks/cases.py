@@ -27,7 +27,7 @@ from leadersim._fuzz.search import FuzzSearch, FuzzStats
 from leadersim._play.playground import open_source
 from leadersim._play.server import PlayServer
 from leadersim._run.loading import from_dict
-from leadersim._sweep.planning import PACKED_RUNS_MIN
+from leadersim._sweep.running import PACKED_RUNS_MIN
 from sim.cluster.topology import Topology
 from sim.kernel import run_limits
 from sim.run import simulate

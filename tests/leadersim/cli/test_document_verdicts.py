@@ -63,7 +63,7 @@ def test_json_has_a_line_for_a_scenario_without_a_result(error, verdict, monkeyp
 
 def test_a_sweep_that_is_interrupted_as_it_resumes_reports_its_saved_runs(monkeypatch):
     status(["run", "a.yaml", "--seeds", "2", "--jobs", "1", "-o", "out"])
-    monkeypatch.setattr("leadersim._sweep.planning.run_chunk", Mock(side_effect=KeyboardInterrupt()))
+    monkeypatch.setattr("leadersim._sweep.running.run_chunk", Mock(side_effect=KeyboardInterrupt()))
 
     assert status(["run", "a.yaml", "--seeds", "4", "--jobs", "1", "--resume", "-o", "out", *OUTS]) == 130
     assert first_verdicts() == ["NOT FINISHED", "NOT FINISHED"]

@@ -11,7 +11,7 @@ import pytest
 
 import leadersim
 from analysis.summary.summary import TO_DECIDE
-from leadersim._sweep import api, dispatch, planning
+from leadersim._sweep import api, dispatch, running
 from leadersim.errors import SweepLost, UserError
 
 ARGUMENTS: dict[str, Any] = {"seeds": 1, "jobs": 1, "vary": {"nodes": [3, 5, 7]}}
@@ -20,9 +20,9 @@ ARGUMENTS: dict[str, Any] = {"seeds": 1, "jobs": 1, "vary": {"nodes": [3, 5, 7]}
 def interrupt_after(runs: int, monkeypatch: pytest.MonkeyPatch, error: BaseException) -> None:
     """Make `leadersim.sweep` stop with an error as soon as it has collected at least this many runs."""
 
-    def run_some(*arguments: Any) -> Iterator[planning.Batch]:
+    def run_some(*arguments: Any) -> Iterator[running.Batch]:
         collected = 0
-        with closing(planning.run_sweep(*arguments)) as batches:
+        with closing(running.run_sweep(*arguments)) as batches:
             for batch in batches:
                 yield batch
                 collected += batch.chunk.runs
@@ -62,7 +62,7 @@ def test_an_unfinished_sweep_fails_only_if_the_missing_runs_cannot_change_that(
 ) -> None:
     """Each run has a failover of over 100 ms, and none has split brain."""
     finished = leadersim.sweep("leader-crash-stop", seeds=5, jobs=1, overrides={"expect": expect})
-    monkeypatch.setattr(planning, "PROBE_S", 0)
+    monkeypatch.setattr(running, "PROBE_S", 0)
     interrupt_after(5, monkeypatch, KeyboardInterrupt())
     with pytest.raises(KeyboardInterrupt) as raised:
         leadersim.sweep("leader-crash-stop", seeds=1000, jobs=1, overrides={"expect": expect}, out=tmp_path)
@@ -77,7 +77,7 @@ def test_an_unfinished_sweep_fails_only_if_the_missing_runs_cannot_change_that(
 def test_only_the_configuration_that_lacks_runs_is_inconclusive(
     threshold: str, finished: str, monkeypatch: pytest.MonkeyPatch
 ) -> None:
-    monkeypatch.setattr(planning, "PROBE_S", 0)
+    monkeypatch.setattr(running, "PROBE_S", 0)
     monkeypatch.setattr(dispatch, "TARGET_S", 1e-9)  # so that each batch has one run
     interrupt_after(6 + 5, monkeypatch, KeyboardInterrupt())
     overrides = {"expect": {"election_time.p50": threshold, "not_recovered": ">= 0"}}
@@ -98,7 +98,7 @@ def test_an_unfinished_sweep_does_not_suggest_other_options() -> None:
 
 
 def test_an_unfinished_summary_does_not_suggest_other_options(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(planning, "PROBE_S", 0)
+    monkeypatch.setattr(running, "PROBE_S", 0)
     interrupt_after(1, monkeypatch, KeyboardInterrupt())
     with pytest.raises(KeyboardInterrupt) as raised:
         leadersim.sweep("leader-crash-stop", jobs=1, overrides={"expect": {"downtime.p90": "< 9s"}})
@@ -108,9 +108,9 @@ def test_an_unfinished_summary_does_not_suggest_other_options(monkeypatch: pytes
 
 
 def test_an_interrupt_never_leaves_half_a_run(monkeypatch: pytest.MonkeyPatch) -> None:
-    monkeypatch.setattr(planning, "PACKED_RUNS_MIN", 0)
-    monkeypatch.setattr(planning, "PACKED_SEEDS_MIN", 0)
-    monkeypatch.setattr(planning, "PROBE_S", 0)
+    monkeypatch.setattr(running, "PACKED_RUNS_MIN", 0)
+    monkeypatch.setattr(running, "PACKED_SEEDS_MIN", 0)
+    monkeypatch.setattr(running, "PROBE_S", 0)
     monkeypatch.setattr("analysis.summary.chunks.JOINED_RUNS", 2)
     monkeypatch.setattr("analysis.summary.chunks.join_chunks", Mock(side_effect=KeyboardInterrupt))
     with pytest.raises(KeyboardInterrupt) as raised:

@@ -11,7 +11,7 @@ import pytest
 
 import leadersim
 from analysis.render import Answer
-from leadersim._sweep import planning, pool_choice, pools
+from leadersim._sweep import pool_choice, pools, running
 from leadersim._sweep.placement import Placement, choose_placement
 from leadersim._sweep.user_code import UserCode
 from leadersim.errors import UserError
@@ -81,7 +81,7 @@ def test_by_default_no_worker_runs_the_code(
     monkeypatch: pytest.MonkeyPatch,
 ) -> None:
     monkeypatch.setattr(pool_choice, "SERIAL_S", 0)  # so that workers would pay off
-    monkeypatch.setattr(planning, "PROBE_S", 0)
+    monkeypatch.setattr(running, "PROBE_S", 0)
 
     assert "saved-files" not in list_codes(call(module, None))
     assert [file.stem for file in tmp_path.glob("*.pid")] == [str(os.getpid())]

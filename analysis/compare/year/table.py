@@ -1,0 +1,149 @@
+"""The table of the years, and the sentences that go with it."""
+
+from collections.abc import Iterator, Mapping, Sequence
+from dataclasses import replace
+from math import floor
+from textwrap import fill
+from typing import Any
+
+from analysis.compare.cases import Scenarios
+from analysis.compare.dimensions import describe_configurations, dimensions, find_varied_dimensions
+from analysis.compare.year.rows import is_band, select_counted
+from analysis.compare.year.target import allow_downtime_s, explain_undecided, format_target, judge_year
+from analysis.compare.year.totals import Year
+from analysis.confidence import bound_unseen
+from analysis.formatting import format_share, format_value
+from analysis.grouping import group_by
+from analysis.render import (
+    Alarming,
+    Block,
+    Column,
+    Conclusion,
+    Finding,
+    Paragraph,
+    Section,
+    Table,
+    format_verdict,
+)
+from analysis.summary.figures import availability_title
+
+NONE_SEEN = "none*"
+
+
+def describe_years(years: Sequence[Year], target: float | None, verbose: bool) -> Section:
+    """Return the table of the designs, and what it counts."""
+    table = _tabulate(years, target, verbose)
+    blocks: list[Block] = [table]
+    if any(NONE_SEEN in row for row in table.rows):
+        chance = format_share(bound_unseen(min(summary.runs for year in years for summary in year.rows)))
+        text = f"* No run had any. The runs can miss what happens in under {chance} of the incidents."
+        blocks.append(Paragraph(text, minor=True))
+    incidents = [text for year in years for text in _describe_incidents(select_counted(year.rows))]
+    blocks.append(Paragraph(f"It counts {'; '.join(dict.fromkeys(incidents))}.", minor=True))
+    if target is not None:
+        blocks += _describe_target(years, target)
+    return Section("An average year, if no two incidents overlap", blocks)
+
+
+def report_gaps(years: Sequence[Year]) -> Iterator[Finding]:
+    """Yield a warning for each reason why a year is unknown, with the designs that it concerns."""
+    for gap in dict.fromkeys(gap for year in years for gap in year.gaps):
+        designs = _name_designs([year for year in years if gap in year.gaps], years)
+        yield Finding("year-unknown", gap._asdict(), place=designs)
+
+
+def conclude_years(conclusion: Conclusion, years: Sequence[Year], target: float | None) -> Conclusion:
+    """Return a conclusion with what a reader of only the verdict must know about the years."""
+    if any(year.gaps for year in years):
+        conclusion = conclusion.add("See the warning about an unknown year.")
+    meeting = [year for year in years if target is not None and judge_year(year, target) == "meets"]
+    if target is None or not meeting:
+        return conclusion
+    designs = _name_designs(meeting, years, ", and by ") or ("every design" if years[1:] else "this design")
+    sentence = f"The target of {format_target(target)} is met by {designs}."
+    if conclusion.status == "pass":
+        return replace(conclusion, text=f"{sentence} {conclusion.text}".strip())
+    return conclusion.add(sentence)
+
+
+def _name_designs(some: Sequence[Year], years: Sequence[Year], separator: str = "; ") -> str:
+    """Return words such as "lease with timeout from 2s to 8s", or "" for all designs."""
+    firsts = [year.first for year in years]
+    varied = [each for each in find_varied_dimensions(firsts) if each.path != "scenario"]
+    return describe_configurations([year.first for year in some], firsts, varied, separator)
+
+
+def _describe_target(years: Sequence[Year], target: float) -> Iterator[Paragraph]:
+    allowed = format_value(allow_downtime_s(target), "seconds")
+    yield Paragraph(f"{format_target(target)} allows {allowed} of downtime.", minor=True)
+    undecided = [year for year in years if judge_year(year, target) == "undecided" and not year.gaps]
+    if any(judge_year(year, target) == "meets" for year in years):  # otherwise the verdict says why
+        for reason, alike in group_by(undecided, explain_undecided).items():
+            yield Paragraph(f"Undecided for {_name_designs(alike, years)}, because {reason}.", minor=True)
+
+
+def _describe_incidents(rows: Scenarios) -> Iterator[str]:
+    """Yield words such as "link-cut 4/year for 30s", so that a forgotten `lasts` is seen."""
+    for name, bands in group_by(rows, lambda summary: summary.incident).items():
+        values: Mapping[str, Any] = rows[bands[0]]
+        lengths = [values.get("lasts") or fault.get("for") for fault in values.get("faults") or [{}]]
+        length = "as simulated"
+        if is_band(bands[0]):
+            length = "at all lengths"
+        elif all(isinstance(each, str) for each in lengths):
+            length = f"for {' and '.join(dict.fromkeys(lengths))}"
+        if values.get("occurs"):
+            yield f"{name} {values['occurs']} {length}"
+
+
+def _tabulate(years: Sequence[Year], target: float | None, verbose: bool) -> Table:
+    cells: dict[Column, list[str]] = {}
+    for each in dimensions([year.first for year in years])[1:]:
+        column = Column(fill(each.name, 10, break_long_words=False), names_row=True)
+        cells[column] = [each.text_of[year.first] for year in years]
+
+    outcomes = [target and judge_year(year, target) for year in years]
+    if any(
+        year.verdict != "pass" and outcome != "unsafe" for year, outcome in zip(years, outcomes, strict=True)
+    ):
+        cells[Column("verdict", "number")] = [format_verdict(year.verdict) for year in years]
+    cells[Column("downtime", "number")] = [_format_time(year.downtime, year) for year in years]
+    title = availability_title([summary for year in years for summary in year.rows])
+    column = Column(fill(title, 12), "number", short_title=fill(title.replace("availability", "avail."), 7))
+    cells[column] = [_format_share(year.as_row()["availability"]) for year in years]
+    if target is not None:
+        texts = [Alarming(each) if each == "unsafe" else str(each) for each in outcomes]
+        cells[Column(f"target\n{format_target(target)}", "number")] = texts
+    cells[Column("leader\nchanges", "number")] = [_format_count(each.leader_changes, each) for each in years]
+    cells[Column("split\nbrain", "number")] = [
+        _alarm(year.split_brain_time, _format_time(year.split_brain_time, year)) for year in years
+    ]
+    cells[Column("unsafe\nincidents", "number")] = [
+        _alarm(year.unsafe_incidents, _format_count(year.unsafe_incidents, year)) for year in years
+    ]
+    causes = [year.as_row()["largest_cause"] for year in years]
+    cells[Column("largest\ncause", importance=None if verbose else 0)] = causes
+    return Table(list(cells), list(zip(*cells.values(), strict=True)))
+
+
+def _alarm(harm: float | None, text: str) -> str:
+    return Alarming(text) if harm else text
+
+
+def _format_time(total_s: float, year: Year) -> str:
+    if year.gaps:
+        return f"> {format_value(total_s, 'seconds')}" if total_s >= 0.001 else "unknown"
+    if not total_s:
+        return NONE_SEEN
+    return "<1ms" if total_s < 0.001 else format_value(total_s, "seconds")
+
+
+def _format_count(count: float | None, year: Year) -> str:
+    if not count:
+        return "unknown" if year.gaps or count is None else NONE_SEEN
+    return f"{'> ' if year.gaps else ''}{float(f'{count:.2g}'):,.12g}"
+
+
+def _format_share(share: float | None) -> str:
+    """Round down, so that a design which misses a target never seems to meet it."""
+    return "unknown" if share is None else f"{floor(share * 1e5) / 1e5:.3%}"
