@@ -30,12 +30,15 @@ def find_named_contenders(scenario: Scenario, group: Group) -> Iterator[tuple[in
 
 
 def _list_possible_leaders(scenario: Scenario, group: Group) -> list[str]:
-    """Return the contenders among which chance picks the first leader, or none if that is decided."""
+    """Return the contenders among which chance picks the first leader, or none if that is decided.
+
+    Whoever leads first, any of them may lead by the time of an incident that has `occurs`.
+    """
     protocol = scenario.protocol.spec
     parameters = scenario.protocol.parameters
     has_stated_logs = scenario.initial is not None and not scenario.initial.shuffle
     has_ranks = protocol.ranks_nodes or bool(getattr(parameters, "priorities", None))
-    if has_stated_logs or has_ranks or protocol.replication:
+    if has_ranks or ((has_stated_logs or protocol.replication) and not scenario.occurs):
         return []
 
     contenders = group.contenders
@@ -45,4 +48,5 @@ def _list_possible_leaders(scenario: Scenario, group: Group) -> list[str]:
     starts_ns = {node: quantiles(get_for_node(scenario.nodes.start, node), [0])[0] for node in contenders}
     earliest_ns = min(starts_ns.values())
     never_elected = protocol.quorum_rules(parameters).never_elected
-    return [node for node in contenders if starts_ns[node] == earliest_ns and node not in never_elected]
+    first = [node for node in contenders if starts_ns[node] == earliest_ns or scenario.occurs]
+    return [node for node in first if node not in never_elected]

@@ -48,12 +48,13 @@ def find_gaps(design: Scenarios) -> Iterator[Gap]:
 
 def _find_gap_of_incident(rows: Sequence[Summary], design: Scenarios) -> Gap | None:
     for summary in rows:
-        if gap := _find_gap_of_row(summary, design[summary]):
+        gap = _find_gap_of_row(summary, design[summary]) or _find_gap_of_checks(summary, rows)
+        if gap:
             return gap
     if is_band(rows[0]) and round(sum(summary.setting("band_share") for summary in rows), 10) != 1:
         return Gap("has only some of its bands")
     if all(len(summary.above_zero("misses_leader")) == summary.runs for summary in rows):
-        return Gap("names a node that led in no seed", "named-node-never-led")
+        return Gap("has a named node that never led", "named-node-never-led")
     return None
 
 
@@ -71,21 +72,24 @@ def _find_gap_of_row(summary: Summary, values: Mapping[str, object]) -> Gap | No
         )
     if gaps := summary.above_zero("year_gap"):
         return Gap(gaps[min(gaps)])
-    return _find_gap_of_evidence(summary)
+    if len(summary.values("year_gap")) < summary.runs:
+        return Gap("was saved by an earlier version, which did not measure a year")
+    return None
 
 
-def _find_gap_of_evidence(summary: Summary) -> Gap | None:
+def _find_gap_of_checks(summary: Summary, bands: Sequence[Summary]) -> Gap | None:
     for metric in ("downtime", "split_brain_time"):
         for doubts in summary.list_doubts(metric).values():
             for doubt in doubts:
                 if doubt.code != "startup-not-counted":  # a year does count it
                     return _describe_doubt(doubt)
-    # A failure hides from the verdict that other checks are unknown.
-    unknown = [check for check in summary.checks if check.outcome == "unknown" and check.kind != "expect"]
-    if unknown or summary.status == "inconclusive":
-        return Gap("is inconclusive", unknown[0].reason if unknown else "")
-    if len(summary.values("year_gap")) < summary.runs:
-        return Gap("was saved by an earlier version, which did not measure a year")
+    # A failure hides from the verdict that other checks are unknown. What fails in another band is decided.
+    others = [check for band in bands if band is not summary for check in band.checks]
+    failed = {check.subject for check in others if check.outcome == "failed"}
+    for check in summary.checks:
+        is_open = check.outcome == "unknown" and check.subject not in failed
+        if is_open and (check.kind != "expect" or summary.status == "inconclusive"):
+            return Gap("is inconclusive", check.reason)
     return None
 
 

@@ -7,6 +7,7 @@ import pytest
 
 import leadersim
 from analysis.render import markdown
+from leadersim._cli import status
 from sim.errors import ScenarioError, UserError
 
 pytestmark = pytest.mark.slow
@@ -39,8 +40,11 @@ def measure(*scenarios, **arguments):
     [
         incident(),
         incident(duration="10s"),
+        incident(OFF | {"for": "1s"}),
+        incident(OFF | {"for": "1h"}, lasts=None),
+        incident(protocol=LEASE | {"timeout": "4s"}),
         incident({"at": "2s", "crash": "s1"}, {"at": "14s", "restart": "s1"}, duration="60s"),
-        incident({"at": "2s", "crash": "n1"}, OFF | {"at": "3s..6s"}, duration="60s"),
+        incident({"at": "2s", "crash": "a follower"}, OFF | {"at": "3s..6s"}, duration="60s"),
         incident(
             {"at": "2s..5s", "disk": {"of": "all", "stall": True}, "for": "8s"},
             protocol={"name": "raft", "timeout": "1s", "nodes": 3},
@@ -75,7 +79,7 @@ def test_a_failed_design_keeps_its_numbers_and_its_split_brain_is_extended():
 
     assert sweep.year.split_brain_time[0] == pytest.approx(4 * HOUR, abs=20)
     assert sweep.year.verdict[0] == "fail"
-    assert "FAILED" in sweep.as_dict()["text"]["figures"][-1]["blocks"][0]["rows"][0]
+    assert "FAILED" in sweep.as_dict()["text"]["figures"][0]["blocks"][0]["rows"][0]
 
 
 def test_the_causes_add_up_to_the_downtime():
@@ -92,31 +96,32 @@ ISOLATION = {"at": "2s..5s", "isolate": "leader"}
 SLOW_FLAP = {"at": "2s..5s", "flap": {"between": ["s1", "others"], "up": "25s", "down": "5s"}, "for": "12s"}
 RESTARTED_EARLY = [{"at": "2s", "crash": "s1"}, {"at": "6s", "restart": "s1"}, FAILOVER | {"at": "9s..12s"}]
 ALIGNED = [{"at": "2s", "stop": "leader", "for": "1s"}, {"at": "12s", "power_off": "leader"}]
+SHARE = {"availability": ">= 1%"}  # which a longer run would dilute
 BRIEF_PAUSE = {"at": "5s", "pause": "leader", "for": "1500ms"}
 
 
 @pytest.mark.parametrize(
     ("scenarios", "gap"),
     [
-        ([incident(protocol={"name": "lease", "timeout": "60s"})], "in effect for 240s"),
-        ([incident(SLOW_FLAP)], "in effect for 600s"),
+        ([incident(protocol={"name": "lease", "timeout": "60s"}, expect=SHARE)], "in effect for 240s"),
+        ([incident(SLOW_FLAP, expect=SHARE)], "in effect for 600s"),
         ([incident(*RESTARTED_EARLY)], "in effect for 8s"),
         ([incident(OFF, BRIEF_PAUSE)], "a scenario each"),
-        ([incident(OFF | {"for": "1h"}, lasts=None)], "still does harm"),
+        ([incident(OFF | {"for": "100h"}, lasts=None)], "state the real length in `lasts`"),
         ([incident({"at": "2s", "loss": "30%"}, lasts=None, workload=WRITES)], "still does harm"),
         ([incident(ISOLATION, lasts=None, stop_after_faults="500ms")], "is stopped"),
-        ([incident(ISOLATION)], "the end of its faults"),
-        ([incident(ISOLATION | {"for": "1h"}, lasts=None)], "the end of its faults"),
-        ([incident(*ALIGNED, lasts=None)], "same point between two renewals"),
-        ([incident(BRIEF_PAUSE, lasts=None, warm_up="0s")], "same point between two renewals"),
-        ([incident({"at": "2s", "loss": "30%", "for": "12s"})], "needs a workload"),
+        ([incident(ISOLATION, BRIEF_PAUSE | {"for": "20s"})], "the end of its faults"),
+        ([incident(ISOLATION | {"for": "100h"}, lasts=None)], "outlasts its runs"),
+        ([incident(*ALIGNED, lasts=None)], "try `at: 12s..12.67s`"),
+        ([incident(BRIEF_PAUSE, lasts=None, warm_up="0s")], "try `at: 5s..5.67s`"),
+        ([incident({"at": "2s", "loss": "30%", "for": "12s"}, accept="packet-loss")], "workload"),
         ([incident(expect={"downtime.p99": "< 1h"})], "is inconclusive"),
         ([incident(), incident(name="other", occurs=None, lasts=None)], "other has no `occurs`"),
         ([incident(), incident(name="other", protocol="zookeeper")], "other was not run"),
         ([incident(), incident(name="other", protocol=LEASE | {"nodes": 3})], "differ in protocol.nodes"),
         ([incident(OFF | {"at": "0s"})], "no time without faults was seen"),
-        ([incident(**LOSSY)], "add a long copy"),
-        ([incident(**LOSSY), quiet(workload=WRITES)], "add a long copy"),
+        ([incident(**LOSSY)], "with a long `duration`"),
+        ([incident(**LOSSY), quiet(workload=WRITES)], "with a long `duration`"),
     ],
 )
 def test_a_total_that_may_be_too_low_is_unknown(scenarios, gap):
@@ -145,14 +150,14 @@ def test_a_named_node_that_never_leads_leaves_the_year_unknown(target, is_known)
     starts = {"warm_up": "auto", "nodes": {"start": {"n1": "0s", "n2": "1s", "n3": "1s"}}}
     year = measure(scenario | starts).year.iloc[0]
 
-    assert (year.gaps == "", "led in no seed" in year.gaps) == (is_known, not is_known)
+    assert (year.gaps == "", "never led" in year.gaps) == (is_known, not is_known)
 
 
 def test_only_the_design_whose_timeout_hides_the_outage_is_unknown():
-    sweep = measure(incident(), vary={"timeout": ["1s", "20s"]})
+    sweep = measure(incident(expect=SHARE), vary={"timeout": ["1s", "20s"]})
 
     assert sweep.year.availability.isna().tolist() == [False, True]
-    assert "Unknown for timeout=20s" in str(sweep)
+    assert "timeout=20s: The year is unknown" in str(sweep)
     assert "> 0s" not in str(sweep), "no run had split brain"
 
 
@@ -213,7 +218,7 @@ def test_every_output_has_the_year_in_place_of_the_mean_availability(tmp_path):
     ]
     for text in (str(saved), markdown.render(saved._answer()), leadersim.report(saved)):
         assert "99.954%" in text
-    assert not any("leader" in title for title in saved.as_dict()["text"]["figures"][0]["columns"])
+    assert not any("leader" in title for title in saved.as_dict()["text"]["figures"][1]["columns"])
 
 
 def test_the_keys_change_no_run_and_without_them_no_year_is_measured():
@@ -267,3 +272,36 @@ def test_the_sum_agrees_with_one_long_run_of_random_faults(name):
 
     assert year.downtime / YEAR * HOUR == pytest.approx(long.runs.downtime[0], rel=0.15)
     assert 0.25 < year.causes["kind-2"] / year.downtime < 0.75
+
+
+def test_leader_changes_are_counted_for_each_incident():
+    assert measure(incident(FAILOVER)).year.leader_changes[0] == 4
+
+
+def test_a_plain_run_of_incidents_prints_the_year_first_and_their_rows_only_with_v(tmp_path, capsys):
+    incidents = {
+        name: {"occurs": "4/year", "faults": [fault]} for name, fault in (("db", OFF), ("host", FAILOVER))
+    }
+    file = tmp_path / "year.yaml"
+    file.write_text(json.dumps({"duration": "6s", "protocol": LEASE, "incidents": incidents}))
+    screens = []
+    for options in [], ["-v"]:
+        assert status(["run", str(file), "--jobs=1", *options]) == 0
+        screens.append(capsys.readouterr().out)
+    plain, verbose = screens
+
+    assert "60 runs" in plain
+    assert "none*" in plain
+    assert " 0s" not in plain
+    assert "election" not in plain
+    assert verbose.index("An average year") < verbose.index("election")
+
+
+def test_the_figure_has_the_downtime_and_the_leader_changes_of_each_design():
+    sweep = measure(incident(), incident(FAILOVER, name="host"), vary={"lasts": ["1h", "2h"]})
+    top = sweep.plot()
+    bottom = top.figure.axes[1]
+
+    assert top.get_ylabel() == "downtime a year (minutes)"
+    assert top.get_lines()[0].get_ydata() == pytest.approx([240, 480], abs=1)
+    assert list(bottom.get_lines()[0].get_ydata()) == [8, 8]

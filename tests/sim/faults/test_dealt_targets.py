@@ -35,3 +35,20 @@ def test_two_faults_are_dealt_independently() -> None:
 
     assert sum(first for first, _ in hits) == sum(second for _, second in hits) == 10
     assert sum(first and second for first, second in hits) < 7
+
+
+def test_the_regions_take_turns_whoever_leads_and_one_with_only_a_store_is_spared() -> None:
+    place = {"n1": "a", "n2": "b", "s1": "c", "r1": "store"}
+    matrix = {
+        "a": {"b": "2ms", "c": "2ms", "store": "2ms"},
+        "b": {"c": "2ms", "store": "2ms"},
+        "c": {"store": "2ms"},
+    }
+    keys = {"network": {"regions": {"place": place, "matrix": matrix}}, "workload": "external-store"}
+    fault = {"at": "10ms", "power_off": "a region"}
+    hit = []
+    for seed in range(6):
+        records = run({"name": "lease", "nodes": 2}, "20ms", fault, seed=seed, **keys).records
+        hit += [record.targets for record in records if type(record) is FaultStarted]
+
+    assert sorted(hit[:3]) == sorted(hit[3:]) == [("n1",), ("n2",), ("s1",)]
