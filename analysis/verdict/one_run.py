@@ -156,4 +156,4 @@ def _check_problems(metrics: Metrics, doubts: Sequence[Doubt]) -> Iterator[Check
 def misses_only_precondition(checks: Sequence[CheckResult]) -> bool:
     """Return whether a run has missed a precondition, and shows nothing else that could prevent a pass."""
     unmet = [check for check in checks if check.outcome != "ok" and not check.one_seed_suffices]
-    return {check.kind for check in unmet} == {"precondition"}
+    return {check.kind for check in unmet if not is_of_all_runs(check)} == {"precondition"}

@@ -29,6 +29,7 @@ from leadersim._cli import cli, status
 from leadersim._cli.output.console import Exit
 from leadersim._pytest_plugin import SCENARIO_KEYS
 from leadersim._run.loading import load
+from sim.scenario import find
 from sim.syntax import distributions, quantities, selectors
 from tests.support.paths import DOCUMENTS, ROOT
 from tools.documents.diagrams import FILE
@@ -147,7 +148,8 @@ def test_scenarios_are_valid(page: Path, shown: Shown, monkeypatch: pytest.Monke
         assert set(keys) <= SCENARIO_KEYS, f"give this file a name, and use it in a command:\n{content}"
         scenario = keys if whole else scenario
         Path("shown.yaml").write_text(content if whole else yaml.safe_dump(scenario | keys), "utf-8")
-        load("shown.yaml")
+        for path in find("shown.yaml"):
+            load(path)
 
 
 @pytest.mark.parametrize("page", PAGES, ids=lambda page: page.stem)

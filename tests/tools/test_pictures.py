@@ -17,12 +17,13 @@ def test_the_animation_is_current() -> None:
     assert (FOLDER / "fencing.svg").read_text("utf-8") == fencing.draw()
 
 
-def test_the_plot_of_the_year_has_the_totals_of_its_guide() -> None:
+def test_the_plot_of_the_year_has_the_designs_of_its_guide() -> None:
     guide = (ROOT / "docs" / "guides" / "design-review.md").read_text("utf-8")
-    totals = re.findall(r"^  \w+ +\ds +(\S+) +99\.", guide, re.MULTILINE)
+    designs = re.findall(r"^  (\w+) +(\d+s) .* 99\.", guide, re.MULTILINE)
+    labels = re.findall(r">([^<>]+)</text>", (FOLDER / "year.svg").read_text("utf-8"))
 
-    assert len(totals) == 6
-    assert re.findall(r">(\S+), ≤", (FOLDER / "year.svg").read_text("utf-8")) == totals
+    assert len(designs) == 6
+    assert {word for design in designs for word in design} | {"target: 99.95%"} <= set(labels)
 
 
 def test_no_picture_takes_a_colour_from_a_css_variable() -> None:

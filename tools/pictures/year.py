@@ -1,17 +1,20 @@
 """The plot of the guide to a design review."""
 
-from typing import Any
+import yaml
 
 import leadersim
 from analysis import plots
+from tools.documents.diagrams import FILE
+from tools.pictures.svg import FOLDER
 
 
 def draw() -> bytes:
-    """Return the plot as SVG, for the guide's command."""
-    protocols: dict[str, Any] = {
-        "raft": "raft",
-        "lease": {"name": "lease", "nodes": 4},
-        "zookeeper": {"name": "zookeeper", "nodes": 4},
-    }
-    sweep = leadersim.compare("design-review", protocols, vary={"timeout": ["2s", "4s"]}, seeds=10, jobs=1)
-    return plots.render(lambda: plots.year(sweep))
+    """Return the plot as SVG, for the guide's file and command."""
+    files = dict(FILE.findall((FOLDER.parent / "guides" / "design-review.md").read_text("utf-8")))
+    sweep = leadersim.compare(
+        yaml.safe_load(files["controller.yaml"]),
+        ["lease", "kubernetes"],
+        vary={"timeout": ["5s", "10s", "30s"]},
+        require="availability >= 99.95%",
+    )
+    return plots.render(lambda: plots.review(sweep))

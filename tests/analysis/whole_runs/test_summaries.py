@@ -4,6 +4,7 @@ import pytest
 
 import leadersim
 from analysis.summary.events import events
+from leadersim._sweep import plan
 
 CRASH = {
     "warm_up": "auto",
@@ -100,3 +101,12 @@ def test_the_events_say_when_an_isolated_leader_gave_up() -> None:
 
     assert 4 <= went_on_s <= 6.1
     assert f"stopped leading after {went_on_s:.1f} s" in " ".join(result.as_markdown().split())
+
+
+def test_a_tail_percentile_gets_the_runs_that_it_needs() -> None:
+    """All of n runs stay below the true p99.9 with a chance of 5% if n is 3,000, and a sweep doubles that."""
+    scenario = CRASH | {"expect": {"failover_time.p99.9": "< 1s"}}
+    (check,) = leadersim.sweep(scenario, seeds=2, jobs=1).checks.query("kind == 'expect'").itertuples()
+
+    assert (check.name, check.reason) == ("failover_time.p99.9", "too-few-runs")
+    assert plan(scenario, seeds=None).planned == 6000

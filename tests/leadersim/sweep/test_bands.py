@@ -60,7 +60,7 @@ def test_the_bands_share_the_rate_and_each_run_is_in_its_band_and_can_be_replaye
 
     assert runs.query("seed == 0").yearly_incidents.sum() == pytest.approx(40 * 365)
     assert set(runs.band_of) == {"pause"}
-    assert result.metrics["downtime"] + 1e-3 >= 3 and result.metrics["downtime"] < 0.12 * exp(3.0903 * sigma)
+    assert 2.999 <= result.metrics["downtime"] < 0.12 * exp(3.0903 * sigma)
     assert '"band": "99%..99.9%"' in result.replay
 
 

@@ -1,6 +1,7 @@
 """Without a seed, a scenario is judged on many, and one run is shown with the verdict of all."""
 
 import json
+import re
 
 import pytest
 import yaml
@@ -23,7 +24,7 @@ UNLUCKY = make_scenario(LEASE, "4s", {"at": "1s", "crash": "random"}, expect={"l
 
 def judge(scenario, **overrides):
     loaded = leadersim.load(scenario, overrides)
-    return judging.run_and_judge(lambda seed: leadersim.run(loaded, seed=seed), loaded.seed, jobs=1)
+    return judging.run_and_judge(lambda row, seed: leadersim.run(row, seed=seed), loaded, jobs=1)
 
 
 def seeds_of(result):
@@ -217,3 +218,30 @@ def test_pytest_judges_a_file_and_the_fixture_on_many_seeds(lucky_file, tmp_path
     failed = [line.split()[1] for line in lines if line.startswith("FAILED") and "::" in line]
     assert failed == ["lucky.yaml::seeds", "test_it.py::test_many"]
     assert lines[-1].startswith("2 failed, 2 passed")
+
+
+@pytest.mark.slow
+def test_runs_that_miss_a_precondition_are_left_out_even_if_they_exceed_a_percentile():
+    """The precondition keeps the crashes of followers, which cost nothing, and drops those of the leader."""
+    result = judge(UNLUCKY | {"preconditions": ["outages == 0"], "expect": {"downtime.p50": "< 1s"}})
+
+    assert result.status == "pass"
+
+
+@pytest.mark.slow
+def test_the_tables_of_a_folder_count_split_brain_in_all_judged_runs(tmp_path, capsys):
+    """A Kubernetes leader that wakes up goes on leading. One seed in three pauses it."""
+    paused = make_scenario(
+        {"name": "kubernetes", "nodes": 3, "timeout": "3s"},
+        "8s",
+        {"at": "1s..2s", "pause": "random", "for": "6s"},
+        workload={"name": "external-store", "rate": "1/s", "fenced": True},
+    )
+    seed = next(seed for seed in range(3) if not leadersim.run(paused, seed=seed).metrics["split_brain_time"])
+    for name, values in ("paused", paused | {"seed": seed}), ("other", paused | {"faults": []}):
+        (tmp_path / f"{name}.yaml").write_text(json.dumps(values | {"name": name}))
+    out = tmp_path / ".out"
+
+    assert status(["run", str(tmp_path), "--jobs=1", "-o", str(out)]) == 0
+    assert re.search(r"paused .* fenced", capsys.readouterr().out)
+    assert re.search(r" (9|10|11)/30", str(leadersim.read(out)))

@@ -109,3 +109,9 @@ def test_editors_accept_incidents_and_check_their_keys():
 @pytest.mark.parametrize("name", ["east-lost", "design-review/east-lost"])
 def test_an_incident_of_an_example_has_a_name(name):
     assert leadersim.load(name).lasts_ns == 2 * 3600 * 10**9
+
+
+def test_an_incident_may_be_rarer_than_once_in_ten_years():
+    rare = leadersim.load("year.yaml/deploy", {"occurs": "0.05/year"})
+
+    assert rare.occurs.period_ns == 20 * 365 * 86400 * 10**9
