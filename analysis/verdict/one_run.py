@@ -13,7 +13,7 @@ from analysis.measures.metrics import (
 from analysis.verdict.check import CheckResult
 from analysis.verdict.conditions import NOTHING_TO_TIME, check_condition, check_zero
 from analysis.verdict.doubt import Doubt
-from analysis.verdict.evidence import check_evidence
+from analysis.verdict.evidence import check_evidence, is_of_all_runs
 from analysis.verdict.fixes import state_recovery
 from analysis.verdict.problems import (
     BEYOND_ASSUMPTIONS,
