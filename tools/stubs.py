@@ -75,8 +75,9 @@ class Stub:
         return alias
 
     def _typed_dict(self, schema: Schema, name: str) -> str:
-        if len(schema["properties"]) == 1:  # one of several alternatives, such as {uniform: ...}
-            name += f"_{next(iter(schema['properties']))}"
+        first, *others = schema["properties"]
+        if others in ([], ["band"]):  # one of several alternatives, such as {uniform: ...}
+            name += f"_{first}"
         items = []
         for key, value in schema["properties"].items():
             annotation = self.annotation(value, f"{name}_{key}")

@@ -13,7 +13,7 @@ from analysis.measures.metrics import (
 from analysis.verdict.check import CheckResult
 from analysis.verdict.conditions import NOTHING_TO_TIME, check_condition, check_zero
 from analysis.verdict.doubt import Doubt
-from analysis.verdict.evidence import check_evidence, is_of_all_runs
+from analysis.verdict.evidence import check_evidence
 from analysis.verdict.fixes import state_recovery
 from analysis.verdict.problems import (
     BEYOND_ASSUMPTIONS,
@@ -156,4 +156,4 @@ def _check_problems(metrics: Metrics, doubts: Sequence[Doubt]) -> Iterator[Check
 def misses_only_precondition(checks: Sequence[CheckResult]) -> bool:
     """Return whether a run has missed a precondition, and shows nothing else that could prevent a pass."""
     unmet = [check for check in checks if check.outcome != "ok" and not check.one_seed_suffices]
-    return {check.kind for check in unmet if not is_of_all_runs(check)} == {"precondition"}
+    return {check.kind for check in unmet} == {"precondition"}

@@ -142,7 +142,7 @@ def test_an_interrupted_comparison_does_not_pass(tmp_path: Path) -> None:
 def test_every_plot_accepts_a_sweep(name: str) -> None:
     """The exception needs messages, which a sweep does not keep."""
     vary = {} if name == "lanes" else {"protocol.nodes": [3, 5]}
-    scenario = SCENARIO | {"occurs": "4/year"} if name == "year" else SCENARIO
+    scenario = SCENARIO | {"occurs": "4/year"} if name in ("year", "review") else SCENARIO
 
     assert getattr(plots, name)(leadersim.sweep(scenario, seeds=1, vary=vary, jobs=1)).has_data()
 

@@ -270,6 +270,7 @@ EMPTY: dict[str, tuple[Callable[[], Any], str]] = {
     "heatmap": (lambda: [], "no runs"),
     "comparison": (lambda: [], "no runs"),
     "year": (lambda: nothing_happened(), "no scenario says how often it occurs"),
+    "review": (lambda: nothing_happened(), "no scenario says how often it occurs"),
 }
 
 
@@ -392,7 +393,7 @@ def words(ax: Axes) -> str:
     return " ".join(" ".join(texts(ax)).split())
 
 
-@pytest.mark.parametrize("kind", sorted({*plots.KINDS} - {"lanes", "year"}))
+@pytest.mark.parametrize("kind", sorted({*plots.KINDS} - {"lanes", "year", "review"}))
 def test_plots_of_a_sweep_name_its_setting_and_count_what_they_leave_out(kind: str, pauses: Any) -> None:
     """Only a plot of failovers leaves out the runs whose leader survives."""
     shown = words(plots.draw(kind, pauses))

@@ -26,9 +26,11 @@ def outage(name, occurs, lasts):
 
 @pytest.fixture(scope="module")
 def sweep():
-    """Return two designs. The faults are too short for the second one's timeout."""
+    """Return two designs. The faults are too short for the second one's timeout, and a share is limited."""
     scenarios = [outage("short", "4/year", "1h"), outage("long", "1/year", "10h")]
-    return leadersim.sweep(scenarios, seeds=2, vary={"timeout": ["2s", "6s"]}, jobs=1)
+    return leadersim.sweep(
+        scenarios, seeds=2, vary={"timeout": ["2s", "6s"]}, overrides={"expect.availability": ">= 1%"}, jobs=1
+    )
 
 
 def read_texts(ax):

@@ -121,7 +121,6 @@ def test_a_limit_can_be_put_on_what_earlier_releases_saved(tmp_path, release, re
         ("downtime <= +nan%", "downtime <= +5%"),
         ("downtime <= +-1s", "downtime <= +5%"),
         ("availability <= +2%", "availability >= -2%"),
-        ("availability >= 99%", "availability >= -1%"),
         ("availability >= -1s", "availability >= -5%"),
         ("elction_time <= +5%", "election_time"),
         ("election_time.p50 <= +5%", "election_time <= +5%"),
@@ -135,3 +134,10 @@ def test_a_bad_limit_is_refused_with_the_corrected_line(condition, corrected):
 
     assert f"'{corrected}'" in str(refused.value)
     assert status(["report", str(RELEASES[-1] / "sweep"), "--require", condition]) == 2
+
+
+def test_a_target_without_a_year_is_refused_with_the_line_that_limits_a_change(tmp_path):
+    leadersim.sweep("leader-crash-stop", seeds=2, jobs=1, out=tmp_path)
+
+    with pytest.raises(UserError, match="'availability >= -1%'"):
+        leadersim.read(tmp_path, require="availability >= 99%")

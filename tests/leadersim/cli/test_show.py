@@ -178,9 +178,10 @@ def test_a_topic_selects_among_things_of_the_same_name(capsys: Capture) -> None:
 @pytest.fixture
 def example(monkeypatch: pytest.MonkeyPatch, tmp_path: Path) -> Path:
     """Let one file be the only example."""
-    file = tmp_path / "toy.yaml"
+    file = tmp_path / "basics" / "toy.yaml"
+    file.parent.mkdir()
     file.write_text("name: toy\ndescription: >\n  A leader\n  is paused.\n")
-    monkeypatch.setattr("sim.scenario.finding.names", lambda: {"basics/toy": file})
+    monkeypatch.setattr("sim.scenario.finding.folder", lambda: tmp_path)
     return file
 
 

@@ -221,14 +221,6 @@ def test_pytest_judges_a_file_and_the_fixture_on_many_seeds(lucky_file, tmp_path
 
 
 @pytest.mark.slow
-def test_runs_that_miss_a_precondition_are_left_out_even_if_they_exceed_a_percentile():
-    """The precondition keeps the crashes of followers, which cost nothing, and drops those of the leader."""
-    result = judge(UNLUCKY | {"preconditions": ["outages == 0"], "expect": {"downtime.p50": "< 1s"}})
-
-    assert result.status == "pass"
-
-
-@pytest.mark.slow
 def test_the_tables_of_a_folder_count_split_brain_in_all_judged_runs(tmp_path, capsys):
     """A Kubernetes leader that wakes up goes on leading. One seed in three pauses it."""
     paused = make_scenario(

@@ -185,6 +185,7 @@ def test_every_word_is_tested() -> None:
         *("leader", "service leader", "followers", "a follower", "another follower", "others", "all"),
         *("random", "a contender", "a server", "a client", "that node", "majority", "minority"),
         *("each contender", "each server"),
+        "a region",  # in test_dealt_targets.py
         *("majority with the leader", "majority without the leader"),
         *("minority with the leader", "minority without the leader"),
     }
