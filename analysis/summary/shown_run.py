@@ -15,6 +15,7 @@ from analysis.formatting import format_count, format_share
 from analysis.measures.columns import AT_LEAST, Row
 from analysis.render import Block, Conclusion, Finding, NextStep, Paragraph
 from analysis.summary.chunks import Chunk
+from analysis.summary.conclusion import is_serious_anomaly
 from analysis.summary.rows import checks_in
 from analysis.summary.summary import NOT_PASSED_MAX, Summary
 from analysis.verdict.check import CheckResult
@@ -71,7 +72,8 @@ def _choose_shown_seed(summary: Summary) -> int:
     """Return the first seed that shows the reason for the verdict, or else the first of all.
 
     If seed 1 has a harmless overlap and seed 2 a stale write, the verdict names the stale write. A timeline
-    and a replay command for seed 1 would not show it.
+    and a replay command for seed 1 would not show it. Of such seeds, one with more kinds of damage is
+    preferred, such as a job that ran twice.
     """
     reason = summary.main_finding
     if summary.ok or reason is None:
@@ -79,10 +81,12 @@ def _choose_shown_seed(summary: Summary) -> int:
     failed = [check for check in summary.checks if check.outcome == "failed" and check.kind == "harm"]
     deciding = next((check for check in failed if check.name == reason.metric), summary.checks[0])
     wanted = deciding.subject, deciding.outcome, deciding.reason
+    seeds = []
     for run in summary.tables.select("runs", "seed", "error", "checks"):
         if any((check.subject, check.outcome, check.reason) == wanted for check in checks_in(run)):
-            return int(run["seed"])
-    return summary._seeds[0]
+            seeds.append(int(run["seed"]))
+    damages = [summary.above_zero(each.metric) for each in summary.findings if is_serious_anomaly(each)]
+    return max(seeds, key=lambda seed: sum(seed in damage for damage in damages), default=summary._seeds[0])
 
 
 class _JudgedSeeds(Summary):

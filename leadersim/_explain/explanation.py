@@ -18,7 +18,7 @@ from leadersim._cases.editing import Case
 from leadersim._explain import screen
 from leadersim._explain.ablation import Diagnosis, diagnose
 from leadersim._explain.blame import Blame, blame_for
-from leadersim._explain.cures import Cures, Verdict, find_cures, tolerated_findings
+from leadersim._explain.cures import Cures, find_cures
 from leadersim._explain.cut import choose_cut
 from leadersim._explain.failure import (
     FailureSignature,
@@ -31,6 +31,7 @@ from leadersim._explain.mitigations import likely_mitigations, mitigations
 from leadersim._explain.progress import Report, ignore, show_in_notebook
 from leadersim._explain.screen import Explained
 from leadersim._explain.story import minimize, story_of
+from leadersim._explain.trials import Verdict, tolerated_findings
 from leadersim._run.loading import from_dict, load
 from leadersim._run.notebook_progress import progress
 from leadersim._run.replay_command import find_command

@@ -144,6 +144,8 @@ def release_on_stop_parameter() -> Any:
         "flag",
         "The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor "
         "waits for the lock to expire.",
+        kind="handover",
+        mitigation=(True, "the application has to stop its work and release the lock on SIGTERM"),
     )
 
 

@@ -2,7 +2,7 @@
 
 from collections.abc import Iterator, Sequence, Set
 
-from protocols.api import ProtocolSpec
+from protocols.api import ProtocolSpec, fields_of_kind
 from protocols.common.tcp import ORPHAN_RETRY_LIMIT
 from sim.faults.base import Fault
 from sim.faults.disk_and_clock import DiskFault
@@ -13,9 +13,6 @@ from sim.scenario import Scenario
 from sim.syntax.quantities import write_duration
 from sim.trace.records import FaultEnded, FaultStarted, Record, RunStarted
 from sim.workloads.registry import keeps_log
-
-_HANDOVER_SETTINGS = ("release_on_cancel", "release_on_stop", "close_on_stop", "leadership_transfer")
-"""The parameters with which a leader hands over on SIGTERM."""
 
 
 def find_notes(
@@ -39,9 +36,7 @@ def find_notes(
     has_restart = any(other.category == "restart" for other in scenario.faults)
     match fault:
         case Fault(graceful=True) if "leader" in targets:
-            for name in _HANDOVER_SETTINGS:
-                if getattr(parameters, name, None) is False:
-                    yield f"the leader was stopped without a handover, because {name} is false"
+            yield from _missing_handovers(parameters)
         case Slow() if nodes.service_time == Constant(0):
             yield (
                 f"the slow node took {write_duration(round(fault.factor * SLOW_BASE_NS))} per message. "
@@ -64,6 +59,14 @@ def find_notes(
         case DiskFault() if fault.disk.delays_writes and "contender" in targets:
             if "idle-disk" not in limitations:
                 yield from _idle_disks(scenario.protocol.spec, start, targets)
+
+
+def _missing_handovers(parameters: object) -> Iterator[str]:
+    for field in fields_of_kind(parameters, "handover"):
+        if not getattr(parameters, field.name):
+            note = f"the leader was stopped without a handover, because {field.name} is false"
+            is_advised, _ = field.metadata["mitigation"]
+            yield note if is_advised else f"{note}. That is safer: true allows two leaders under a partition"
 
 
 def find_unseen_ends(scenario: Scenario, records: Sequence[Record]) -> Iterator[int]:
