@@ -7,6 +7,8 @@ The harm in the steady half goes on for the rest of the scenario's `lasts`. So a
 outage counts in full. `analysis.compare.year` adds up the runs.
 """
 
+from typing import NamedTuple
+
 from analysis.measures.availability import measure_downtime_ns
 from analysis.measures.columns import Row
 from analysis.measures.facts import Facts
@@ -46,26 +48,44 @@ def list_incident(facts: Facts) -> list[FaultSpan]:
     return [span for span in facts.faults if not (span.start.missed or span.is_repair)]
 
 
+class FurtherHarm(NamedTuple):
+    """What the part of `lasts` that was not simulated adds to a run. The times are in seconds."""
+
+    length: float
+    downtime: float = 0
+    split_brain_time: float = 0
+    leader_changes: float = 0
+
+
+def measure_further_harm(facts: Facts) -> FurtherHarm:
+    """Scale the steady half of the faults to the rest of `lasts`, if they were in effect for long enough."""
+    start = facts.start
+    from_ns, to_ns = find_time_in_effect(facts, list_incident(facts))
+    further_s = max(0, start.lasts_ns - (to_ns - from_ns)) / SECOND
+    if not further_s or to_ns - from_ns < 2 * start.settling_ns:
+        return FurtherHarm(further_s)
+    middle_ns = (from_ns + to_ns) // 2
+    scale = further_s / (to_ns - middle_ns)
+    return FurtherHarm(
+        further_s,
+        scale * measure_downtime_ns(facts.timeline, middle_ns, to_ns),
+        scale * _measure_split_brain_ns(facts, middle_ns, to_ns),
+        scale * SECOND * _count_changes(facts, middle_ns, to_ns),
+    )
+
+
 def _measure_incident(facts: Facts, spans: list[FaultSpan]) -> Row:
     start = facts.start
-    from_ns, to_ns = find_time_in_effect(facts, spans)
+    further = measure_further_harm(facts)
     downtime_s = (facts.availability.downtime_ns + facts.downtime_after_end_ns) / SECOND
-    downtime_s += measure_delay_s(facts)
-    split_s = _measure_split_brain_ns(facts, 0, facts.duration_ns) / SECOND
-    changes: float = _count_changes(facts, 0, facts.duration_ns + 1)
-
-    further_s = max(0, start.lasts_ns - (to_ns - from_ns)) / SECOND
-    if further_s and to_ns - from_ns >= 2 * start.settling_ns:
-        middle_ns = (from_ns + to_ns) // 2
-        scale = further_s / (to_ns - middle_ns)
-        downtime_s += scale * measure_downtime_ns(facts.timeline, middle_ns, to_ns)
-        split_s += scale * _measure_split_brain_ns(facts, middle_ns, to_ns)
-        changes += scale * SECOND * _count_changes(facts, middle_ns, to_ns)
+    downtime_s += measure_delay_s(facts) + further.downtime
+    split_s = _measure_split_brain_ns(facts, 0, facts.duration_ns) / SECOND + further.split_brain_time
+    changes = _count_changes(facts, 0, facts.duration_ns + 1) + further.leader_changes
 
     begun_ns = spans[0].from_ns if spans else 0
     last_ns = max((span.to_ns for span in spans), default=facts.duration_ns)
     over_ns = max(min(last_ns + start.watch_ns, facts.duration_ns), facts.end.last_repair_ns)
-    whole_s = (over_ns - begun_ns) / SECOND + further_s
+    whole_s = (over_ns - begun_ns) / SECOND + further.length
     per_year = start.incidents_per_year * start.band_share
     return {
         "yearly_incidents": per_year,

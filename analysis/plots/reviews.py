@@ -8,8 +8,10 @@ from matplotlib.axes import Axes
 from matplotlib.lines import Line2D
 
 from analysis.compare.dimensions import Dimension, find_varied_dimensions
+from analysis.compare.year.table import describe_incidents
 from analysis.compare.year.target import allow_downtime_s, format_target, judge_year
 from analysis.compare.year.totals import Year, find_axis
+from analysis.formatting import format_value
 from analysis.grouping import group_by
 from analysis.plots.series import Series, choose_styles
 from analysis.plots.style import WIDTH_EM, apply_style, footnote, legend_below, new_figure, truncate
@@ -54,7 +56,7 @@ def review(source: Source) -> Axes:
     unit = choose_unit(end_s)
     notes = list(_list_notes(years))
     curves = _arrange_curves(years, axis)
-    top, bottom = new_figure(WIDTH_EM, 42 + 0.7 * len(curves) + 1.6 * len(notes)).subplots(2, sharex=True)
+    top, bottom = new_figure(WIDTH_EM, 44 + 0.7 * len(curves) + 1.6 * len(notes)).subplots(2, sharex=True)
     assert isinstance(top, Axes)
     handles = []
     for (series, points), style in zip(curves.items(), choose_styles(list(curves)), strict=True):
@@ -66,7 +68,7 @@ def review(source: Source) -> Axes:
         ]
         bottom.plot(list(points), changes, clip_on=False, **style)
     if target is not None:
-        label = f"target: {format_target(target)}"
+        label = f"target: {format_target(target)}, or {format_value(allowed_s, 'seconds')}"
         handles.append(top.axhline(allowed_s / UNITS_S[unit], label=label, **TARGET_LINE))
 
     top.set(ylabel=f"downtime a year ({unit})", ylim=(0, end_s / UNITS_S[unit]))
@@ -134,7 +136,7 @@ def _label_settings(ax: Axes, axis: Dimension) -> None:
 
 
 def _list_notes(years: Sequence[Year]) -> Iterator[str]:
-    yield "An average year, if no two incidents overlap."
+    yield truncate(escape(f"An average year, if no two incidents overlap. {describe_incidents(years)}"), 400)
     if any("†" in _list_marks(design, None) for design in years):
         yield "† Two nodes lead at times, but without an unsafe result."
     if any(design.gaps for design in years):

@@ -27,8 +27,8 @@ def read_values(saved: Mapping[str, object]) -> dict[str, object]:
 def replace_samples(value: Any, replace: Callable[[Any], object]) -> Any:
     """Return scenario values in which each `{empirical: {saved: X}}` has `replace(X)` instead of X."""
     match value:
-        case {"empirical": {"saved": samples}}:
-            return {"empirical": {"saved": replace(samples)}}
+        case {"empirical": {"saved": samples}, **others}:
+            return {"empirical": {"saved": replace(samples)}, **others}
         case Mapping():
             return {key: replace_samples(part, replace) for key, part in value.items()}
         case list() | tuple():

@@ -51,6 +51,7 @@ DOUBTS: dict[str, Callable[[Metrics], Iterator[Doubt]]] = {
     "needs-fast-leader": client_doubts.find_untested_drift,
     "most-clients-waited": client_doubts.find_waiting_majority,
     "fault-outlasts-run": end_doubts.find_unseen_ends,
+    "fault-lasts-longer": end_doubts.find_further_harm,
 }
 """The function that finds each doubt, by the code of its finding."""
 

@@ -9,6 +9,7 @@ from collections.abc import Iterator
 from math import ceil, inf
 
 from analysis.measures.facts import Facts
+from analysis.measures.lasting_harm import measure_further_harm
 from analysis.measures.metrics import METRICS, Metrics
 from analysis.verdict.doubt import Doubt, read_value, without_bound
 from analysis.verdict.fixes import lengthen, let_old_leader_return
@@ -107,3 +108,17 @@ def find_unseen_ends(metrics: Metrics) -> Iterator[Doubt]:
             fix = {"duration": ceil(facts.end.last_repair_ns / SECOND)}
             fields = {"fault": facts.start.faults[index]}
             yield Doubt(without_bound(list_metrics_of_service()), fields=fields, fix=fix)
+
+
+def find_further_harm(metrics: Metrics) -> Iterator[Doubt]:
+    """The harm of a fault goes on for the rest of `lasts`, which the run does not include."""
+    if not metrics.facts.start.lasts_ns:
+        return
+    further = measure_further_harm(metrics.facts)
+    growth = {name: getattr(further, name) for name in ("downtime", "split_brain_time", "leader_changes")}
+    for name in ("longest_outage", "election_time", "failover_time"):
+        if read_value(metrics, name) * SECOND >= metrics.facts.start.settling_ns:  # it spans the steady half
+            growth[name] = further.downtime
+    for name, more in growth.items():
+        if more:
+            yield Doubt({name: read_value(metrics, name) + more}, fields={"name": name})

@@ -11,6 +11,7 @@ from analysis.measures.lasting_harm import (
     list_incident,
 )
 from protocols.api import SECOND
+from sim.trace.records import FaultEnded
 
 
 def find_year_gap(facts: Facts) -> str:
@@ -22,12 +23,15 @@ def find_year_gap(facts: Facts) -> str:
     remedy = "end its faults within the run, with `for`"
     if not start.lasts_ns:
         remedy += ", and state their real length in `lasts`"
+    if start.incidents_per_year and any(end.is_early for end in facts.of(FaultEnded)):
+        return "has a fault that ends before its `for` is over; heal it later, or shorten `for`"
     outlasting = [span.start.category for span in spans if span.start.fault in facts.end.unseen_ends]
     if outlasting and (facts.ends_in_outage or set(outlasting) != {"crash"}):
         return "outlasts its runs; shorten `for` and state the real length in `lasts`, or raise `duration`"
     if to_ns - from_ns < needed_ns:
         gap = f"needs all its faults in effect for {ceil(needed_ns / SECOND)}s, to show their lasting harm"
-        return gap + ("; give faults of other lengths or times a scenario each" if len(spans) > 1 else "")
+        several = "give faults of other lengths or times a scenario each"
+        return f"{gap}; {several if len(spans) > 1 else 'raise `for`, and the `duration` with it'}"
     if facts.was_stopped or (spans and facts.duration_ns < facts.timeline.faults_changed_ns + start.watch_ns):
         return "is stopped before its faults have shown all their harm"
     lasting = [span for span in spans if not span.start.at_once and find_end_ns(facts, span) is None]

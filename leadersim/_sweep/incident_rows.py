@@ -169,8 +169,7 @@ def _lengthen_faults(scenario: Scenario) -> tuple[int, list[str]]:
     if not (scenario.lasts_ns and is_one_length):
         return 0, []
     needed_ns = min(_find_needed_ns(scenario), scenario.lasts_ns)
-    stays_down = length_ns is None and all(fault.category == "crash" for fault in faults)
-    if stays_down or needed_ns <= _end_ns(length_ns):
+    if needed_ns <= _end_ns(length_ns):
         return needed_ns, []
     return needed_ns, [f"faults.{index}.for={write_duration(needed_ns)}" for index in range(len(faults))]
 

@@ -222,7 +222,7 @@ def test_directory_of_another_sweep_is_not_resumed(toy: Path, tmp_path: Path) ->
     assert other_seeds.returncode == 2
     assert "seeds = 0..2, but now has seeds = 1..3" in other_seeds.stderr
     assert other_text.returncode == 2
-    assert "the text of the scenario toy has changed" in other_text.stderr
+    assert "the file of the scenario toy has changed" in other_text.stderr
     assert other_code.returncode == 2
     assert "leadersim = 0.0.1+old" in other_code.stderr
 

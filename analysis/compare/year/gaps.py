@@ -13,6 +13,9 @@ from analysis.verdict.doubt import Doubt
 from analysis.verdict.phase_doubts import SHARED_TIMING, UNTESTED_PHASE
 from sim.trace.wording import join_words
 
+_COUNTED = ("startup-not-counted", "fault-lasts-longer")
+"""The doubts about harm that a run leaves out, but a year counts."""
+
 
 class Gap(NamedTuple):
     """A reason why a year is unknown."""
@@ -67,8 +70,8 @@ def _find_gap_of_row(summary: Summary, values: Mapping[str, object]) -> Gap | No
         return Gap("has only the one run that was shown; add --seeds")
     if has_unseen_tail(values) and not is_from_before_bands(summary):
         return Gap(
-            "has a `for` whose rare long values were not tried; inject one such fault once, count it in "
-            "`occurs`, and require no problem in `expect:`"
+            "has a fault whose rare long cases were not tried. leadersim tries them for one fault with a "
+            "random `for`, unless that fault recurs or `expect:` requires a problem"
         )
     if gaps := summary.above_zero("year_gap"):
         return Gap(gaps[min(gaps)])
@@ -81,13 +84,13 @@ def _find_gap_of_checks(summary: Summary, bands: Sequence[Summary]) -> Gap | Non
     for metric in ("downtime", "split_brain_time"):
         for doubts in summary.list_doubts(metric).values():
             for doubt in doubts:
-                if doubt.code != "startup-not-counted":  # a year does count it
+                if doubt.code not in _COUNTED:
                     return _describe_doubt(doubt)
     # A failure hides from the verdict that other checks are unknown. What fails in another band is decided.
     others = [check for band in bands if band is not summary for check in band.checks]
     failed = {check.subject for check in others if check.outcome == "failed"}
     for check in summary.checks:
-        is_open = check.outcome == "unknown" and check.subject not in failed
+        is_open = check.outcome == "unknown" and check.subject not in failed and check.reason not in _COUNTED
         if is_open and (check.kind != "expect" or summary.status == "inconclusive"):
             return Gap("is inconclusive", check.reason)
     return None

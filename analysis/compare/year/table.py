@@ -11,8 +11,7 @@ from analysis.compare.dimensions import describe_configurations, dimensions, fin
 from analysis.compare.year.rows import is_band, select_counted
 from analysis.compare.year.target import allow_downtime_s, explain_undecided, format_target, judge_year
 from analysis.compare.year.totals import Year
-from analysis.confidence import bound_unseen
-from analysis.formatting import format_share, format_value
+from analysis.formatting import format_count, format_value
 from analysis.grouping import group_by
 from analysis.render import (
     Alarming,
@@ -35,14 +34,19 @@ def describe_years(years: Sequence[Year], target: float | None, verbose: bool) -
     table = _tabulate(years, target, verbose)
     blocks: list[Block] = [table]
     if any(NONE_SEEN in row for row in table.rows):
-        chance = format_share(bound_unseen(min(summary.runs for year in years for summary in year.rows)))
-        text = f"* No run had any. The runs can miss what happens in under {chance} of the incidents."
+        runs = format_count(min(summary.runs for year in years for summary in year.rows), "run")
+        text = f"* No run had any. Each incident had at least {runs}, which can miss a rare case."
         blocks.append(Paragraph(text, minor=True))
-    incidents = [text for year in years for text in _describe_incidents(select_counted(year.rows))]
-    blocks.append(Paragraph(f"It counts {'; '.join(dict.fromkeys(incidents))}.", minor=True))
+    blocks.append(Paragraph(describe_incidents(years), minor=True))
     if target is not None:
         blocks += _describe_target(years, target)
     return Section("An average year, if no two incidents overlap", blocks)
+
+
+def describe_incidents(years: Sequence[Year]) -> str:
+    """Return the sentence that lists what the years count."""
+    incidents = [text for year in years for text in _describe_incidents(select_counted(year.rows))]
+    return f"It counts {'; '.join(dict.fromkeys(incidents))}."
 
 
 def report_gaps(years: Sequence[Year]) -> Iterator[Finding]:
@@ -87,13 +91,13 @@ def _describe_incidents(rows: Scenarios) -> Iterator[str]:
     for name, bands in group_by(rows, lambda summary: summary.incident).items():
         values: Mapping[str, Any] = rows[bands[0]]
         lengths = [values.get("lasts") or fault.get("for") for fault in values.get("faults") or [{}]]
-        length = "as simulated"
+        length = ""
         if is_band(bands[0]):
             length = "at all lengths"
         elif all(isinstance(each, str) for each in lengths):
             length = f"for {' and '.join(dict.fromkeys(lengths))}"
         if values.get("occurs"):
-            yield f"{name} {values['occurs']} {length}"
+            yield f"{name} {values['occurs']} {length}".rstrip()
 
 
 def _tabulate(years: Sequence[Year], target: float | None, verbose: bool) -> Table:

@@ -41,6 +41,7 @@ def measure(*scenarios, **arguments):
         incident(),
         incident(duration="10s"),
         incident(OFF | {"for": "1s"}),
+        incident({"at": "2s..5s", "power_off": "s1"}),
         incident(OFF | {"for": "1h"}, lasts=None),
         incident(protocol=LEASE | {"timeout": "4s"}),
         incident({"at": "2s", "crash": "s1"}, {"at": "14s", "restart": "s1"}, duration="60s"),
@@ -119,6 +120,7 @@ BRIEF_PAUSE = {"at": "5s", "pause": "leader", "for": "1500ms"}
         ([incident(), incident(name="other", occurs=None, lasts=None)], "other has no `occurs`"),
         ([incident(), incident(name="other", protocol="zookeeper")], "other was not run"),
         ([incident(), incident(name="other", protocol=LEASE | {"nodes": 3})], "differ in protocol.nodes"),
+        ([incident(lasts=None, liveness={"heal_at": "9s", "within": "9s"})], "before its `for` is over"),
         ([incident(OFF | {"at": "0s"})], "no time without faults was seen"),
         ([incident(**LOSSY)], "with a long `duration`"),
         ([incident(**LOSSY), quiet(workload=WRITES)], "with a long `duration`"),
@@ -166,7 +168,7 @@ def test_the_screen_lists_the_lengths_that_it_used():
     endless = incident({"at": "2s..5s", "power_off": "leader"}, name="endless", lasts=None)
     text = " ".join(str(measure(incident(), forgotten, endless)).split())
 
-    assert "outage 4/year for 1h; forgotten 4/year for 12s; endless 4/year as simulated" in text
+    assert "outage 4/year for 1h; forgotten 4/year for 12s; endless 4/year." in text
 
 
 def test_a_design_with_missing_runs_is_unknown():
@@ -305,3 +307,25 @@ def test_the_figure_has_the_downtime_and_the_leader_changes_of_each_design():
     assert top.get_ylabel() == "downtime a year (minutes)"
     assert top.get_lines()[0].get_ydata() == pytest.approx([240, 480], abs=1)
     assert list(bottom.get_lines()[0].get_ydata()) == [8, 8]
+
+
+@pytest.mark.parametrize("metric", ["downtime", "longest_outage"])
+@pytest.mark.parametrize(("limit", "verdict"), [("< 5min", "inconclusive"), ("< 2h", "pass")])
+def test_a_limit_applies_to_all_that_an_incident_lasts(metric, limit, verdict):
+    sweep = measure(incident(expect={metric: limit}))
+
+    assert sweep.status == verdict
+    assert sweep.year.downtime[0] == pytest.approx(4 * HOUR, abs=20)
+
+
+def test_a_failover_meets_its_limit_however_long_the_incident_lasts():
+    assert measure(incident(FAILOVER, expect={"failover_time": "< 3s", "downtime": "< 3s"}))
+
+
+def test_a_plain_run_says_which_scenario_keeps_it_from_adding_up_a_year(tmp_path, capsys):
+    for values in incident(), incident(name="forgotten", occurs=None, lasts=None):
+        (tmp_path / f"{values['name']}.yaml").write_text(json.dumps(values))
+
+    status(["run", str(tmp_path), "--seed=1"])
+
+    assert "forgotten has faults, but no `occurs`" in " ".join(capsys.readouterr().err.split())

@@ -124,7 +124,7 @@ def test_an_invalid_band_is_refused(faults, message):
     ("faults", "gap"),
     [
         (pause_for(TAIL | {"band": "0%..90%"}), "only some of its bands"),
-        ([*pause_for(TAIL), {"at": "4s", "isolate": "s1", "for": TAIL}], "rare long values"),
+        ([*pause_for(TAIL), {"at": "4s", "isolate": "s1", "for": TAIL}], "rare long cases"),
     ],
 )
 def test_a_tail_that_was_not_tried_in_full_makes_the_year_unknown(faults, gap):
@@ -182,3 +182,13 @@ def test_the_bands_agree_with_fixed_lengths_that_are_weighted_by_their_density(n
     # Each count is a sum of coin tosses, whose variance is at most that of the ones that came up.
     noise = np.sqrt(per_year**2 @ unsafe + year.unsafe_incidents**2 / 10)
     assert abs(year.unsafe_incidents - per_year @ unsafe) <= 2 * noise
+
+
+@pytest.mark.slow
+def test_the_bands_of_measured_lengths_are_saved(tmp_path):
+    measured = {"empirical": [0.1, 0.2, 0.3, 2.0]}
+    sweep = leadersim.sweep(PAUSES | {"faults": pause_for(measured)}, seeds=2, jobs=1, out=tmp_path)
+    saved = leadersim.read(tmp_path)
+
+    assert saved.year.gaps[0] == ""
+    assert saved.result(saved.runs.iloc[3]).digest == sweep.runs.digest[3]
