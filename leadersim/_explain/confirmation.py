@@ -161,7 +161,9 @@ class Confirmation:
             runs.append(outcome)
             has_failed = any(each.has_failed for each in (*trial.table, *runs))
             if outcome.objection or (has_failed and is_strict):
-                verdict = Verdict.NO_HELP if outcome.has_failed else Verdict.REJECTED
+                verdict = (
+                    Verdict.REJECTED if outcome.objection and not outcome.has_failed else Verdict.NO_HELP
+                )
                 return replace(trial, confirming=runs, verdict=verdict)
             if has_failed:  # it can only be an improvement now
                 needed, wanted = 1 + PAIRS_MIN, 1 + PAIRS_MAX
