@@ -37,7 +37,7 @@ from sim.kernel.run_limits import work_s
 TABLE_SEEDS = 4
 """With how many seeds every candidate runs, as far as half the budget allows. One always runs."""
 PAIRS_MIN = 4
-PAIRS_MAX = 12
+PAIRS_MAX = 16
 """With how many further seeds a setting is compared, to see by how much it reduces the harm."""
 SAVING_MIN = 0.2
 """The fraction of the downtime that a setting must save to be advised."""
@@ -96,20 +96,20 @@ class Confirmation:
         outcomes = self._pool.map(call, runs)
         return [replace(each, table=[*each.table, new]) for each, new in zip(trials, outcomes, strict=True)]
 
-    def confirm(self, trial: Trial, present: Trial, is_owed: bool, is_first: bool) -> Trial:
+    def confirm(self, trial: Trial, present: Trial, is_owed: bool) -> Trial:
         """Return a trial with the verdict of further runs. If they are `is_owed`, they exceed the budget."""
         change = trial.change
-        trial = self._rerun(trial, present, is_owed, is_first)
+        trial = self._rerun(trial, present, is_owed)
         is_undecided = trial.verdict is Verdict.UNCONFIRMED and len(trial.confirming) <= 2 * PAIRS_MIN
         if is_undecided and is_owed and self._signature.is_outage:  # one odd seed can hide any saving
-            trial = self._rerun(trial, present, is_owed, is_first)
+            trial = self._rerun(trial, present, is_owed)
 
         factor = choose_stretch(change, self._scenario, self._diagnosis.needed)
         if self._signature.is_about_safety and change.hastens_failover and self._scenario.faults:
             factor = 2  # a wider margin, such as an earlier `renew_deadline`, may just cover a clock step
         if trial.verdict in CONFIRMED and factor > 1:
             trial = self._stretch(trial, factor)
-        if trial.verdict in CONFIRMED and change.delays_failover and is_first:
+        if trial.verdict in CONFIRMED and change.delays_failover:
             before_s = median_failover_s(self._scenario)
             after_s = median_failover_s(from_dict(changed(self._case, *change.settings)))
             trial = replace(trial, failover_s=(before_s, after_s) if before_s and after_s else None)
@@ -147,12 +147,9 @@ class Confirmation:
                 counts = min(counts, count_confirming_runs(failures, PAIRS_MIN))
         return max(counts[0], fewest), max(counts[1], fewest)
 
-    def _rerun(self, trial: Trial, present: Trial, is_owed: bool, is_first: bool) -> Trial:
-        """Return a trial with its runs of the whole scenario. Only the first cure gets more than it needs."""
+    def _rerun(self, trial: Trial, present: Trial, is_owed: bool) -> Trial:
         is_strict = not self.is_about_limit or trial.change.further is not None
         needed, wanted = self._count_runs()
-        if not is_first:
-            wanted = needed
         share_s = work_s() + self._budget_s / 4
         runs = list(trial.confirming)
         if runs:  # this is the second attempt

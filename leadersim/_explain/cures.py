@@ -2,7 +2,7 @@
 
 1. Every candidate runs with the same few seeds as the unchanged scenario. That gives the table.
 2. They are ranked: the cause before the symptom, and one setting before several.
-3. The first ones run again on the whole scenario, as `confirmation` describes, until two have passed.
+3. The first ones run again on the whole scenario, as `confirmation` describes, until one has passed.
 
 The table alone never recommends anything. Any change shifts later random draws, so the unlucky run that the
 user asks about looks better with almost every setting.
@@ -15,7 +15,7 @@ from functools import partial
 from leadersim._cases.editing import Case
 from leadersim._explain.ablation import Diagnosis
 from leadersim._explain.confirmation import CLEAN_RUNS_MIN, PAIRS_MIN, TABLE_SEEDS, Confirmation
-from leadersim._explain.mitigations import Mitigation
+from leadersim._explain.mitigations import FENCING, Mitigation
 from leadersim._explain.trials import CONFIRMED, UNCHANGED, Trial, Verdict, adds_downtime
 from leadersim._sweep.pools import Pool
 from sim.kernel.run_limits import work_s
@@ -113,12 +113,15 @@ def _rank(present: Trial, trial: Trial) -> tuple[float, ...]:
 
 
 def _is_wanted(trial: Trial, done: Sequence[Trial]) -> bool:
-    """Return whether a setting could add something to those that have been confirmed."""
-    found = [each for each in done if each.verdict in CONFIRMED]
+    """Return whether a setting could add something. One cure suffices, unless either of them is fencing."""
+    found = [each.change for each in done if each.verdict in CONFIRMED]
+    cures = [each.change.settings for each in done if each.verdict in (Verdict.CURE, Verdict.SHORTENS)]
+    if len(cures) > 1 or (cures and FENCING not in (*cures, trial.change.settings)):
+        return False
     # A shorter timeout may be a cure although a longer one was only a stopgap.
-    cures = [each for each in found if each.verdict is not Verdict.STOPGAP]
-    alike = found if trial.change.delays_failover else cures
-    return len(cures) < 2 and not any({*each.change.paths} <= {*trial.change.paths} for each in alike)
+    return not (
+        trial.change.delays_failover and any({*each.paths} <= {*trial.change.paths} for each in found)
+    )
 
 
 def _confirm(trial: Trial, present: Trial, done: Sequence[Trial], reruns: Confirmation) -> Trial:
@@ -128,8 +131,7 @@ def _confirm(trial: Trial, present: Trial, done: Sequence[Trial], reruns: Confir
     is_owed = spent + PAIRS_MIN < CLEAN_RUNS_MIN and not has_cure and not reruns.is_futile(trial.change)
     if work_s() > reruns.end_s and not is_owed:
         return trial
-    is_first = not any(each.verdict in CONFIRMED for each in done)
-    return reruns.confirm(trial, present, is_owed, is_first)
+    return reruns.confirm(trial, present, is_owed)
 
 
 def _collect(present: Trial, ranked: Sequence[Trial]) -> Cures:

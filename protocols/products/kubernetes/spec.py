@@ -39,7 +39,7 @@ def _preset(
     return Preset(name, summary, settings, release, fixed)
 
 
-_COMPILED_IN = ("release_checks_holder",)
+_COMPILED_IN = ("release_on_cancel", "release_checks_holder")
 """What the flags --leader-elect-* of Kubernetes' own components cannot change."""
 _LIBRARY_GO = "openshift/library-go of October 2026"
 _LIBRARY_GO_FILES = "pkg/config/leaderelection and controllercmd/builder.go"

@@ -60,7 +60,7 @@ def test_latency_is_a_cause_without_any_fault_and_a_longer_timeout_cures_it() ->
 
 @pytest.mark.slow
 def test_a_setting_is_named_although_a_fault_can_take_its_place() -> None:
-    explanation = leadersim.explain(RAFT | {"network": {"loss": "50%"}, "faults": [CRASH]})
+    explanation = leadersim.explain(RAFT | {"network": {"loss": "50%"}, "faults": [CRASH]}, seed=1)
 
     assert list_needed(explanation) == [["process crash of the leader", "message loss of 50%"]]
 

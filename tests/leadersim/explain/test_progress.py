@@ -9,12 +9,12 @@ import pytest
 import leadersim
 from leadersim._cli import status
 from leadersim._cli.output.console import Exit
-from leadersim._explain import cures, explanation
+from leadersim._explain import confirmation, explanation
 from tests.support.paths import ROOT
 from tests.support.screens import command
 
 SCENARIO = ROOT / "tests/data/explain/failed-expectation.yaml"
-PARTS = ["What happened", "Which faults are needed", "Each setting was run", "Cost:"]
+PARTS = ["What happened", "Which faults are needed", "(unchanged)", "Cost:"]
 
 pytestmark = pytest.mark.usefixtures("hasty")
 
@@ -25,7 +25,11 @@ def interrupt(*_, **__):
 
 @pytest.mark.parametrize(
     ("owner", "step", "known"),
-    [(explanation, "choose_cut", 1), (explanation, "find_cures", 2), (cures, "count_confirming_runs", 3)],
+    [
+        (explanation, "choose_cut", 1),
+        (explanation, "find_cures", 2),
+        (confirmation, "count_confirming_runs", 3),
+    ],
 )
 def test_an_interrupted_search_prints_each_finished_part_once(owner, step, known, monkeypatch):
     monkeypatch.setattr(owner, step, interrupt)
