@@ -502,8 +502,8 @@ class Crash(_Crash):
         """
 
 class Freeze(_Freeze):
-    def __init__(self, freeze: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration) -> None:
-        r"""Freeze the whole machine, as the migration of a virtual machine does. Nothing answers. When the machine resumes, its clocks include the time for which it was frozen. The process then handles queued messages and expired timers.
+    def __init__(self, freeze: _nodes, *, at: _timeOrRange | None = None, every: _positiveDuration | None = None, first: _time | None = None, jitter: _duration | None = None, rate: _rate | None = None, from_: _time | None = None, until: _time | None = None, when: _config.Trigger | Mapping[str, Any] | None = None, delay: _duration | None = None, times: int | None = None, stream: int | None = None, description: str | None = None, for_: _faultDuration, clocks: Literal['stop', 'run'] | None = None) -> None:
+        r"""Freeze the whole machine, as when a virtual machine is suspended or migrated. Nothing answers. When the machine resumes, the process handles queued messages and expired timers. Whether its clocks have counted the lost time depends on the hypervisor. Those of a Linux guest that QEMU suspends do not, so a leader resumes with a lease that still looks valid. If you leave out `clocks`, they keep running, but a run in which that could hide split brain is inconclusive.
 
         Args:
             freeze: nodes whose machine is frozen
@@ -520,6 +520,7 @@ class Freeze(_Freeze):
             stream: faults draw their random choices from numbered streams; set this number to keep a fault's choices the same when you move it in the list (default: its index in the list)
             description: your own name for the fault, which results then use
             for_: the duration
+            clocks: whether the monotonic and wall clocks stop with the machine, or keep running
         """
 
 class Pause(_Pause):

@@ -59,6 +59,9 @@ def _without_faults(is_meant: Callable[[Case], bool], case: Case) -> Case:
 
 def _accurate_clocks(case: Case) -> Case:
     case = without(case, ("clocks",)) if case.get("clocks") else case
+    for index, fault in enumerate(case.get("faults", ())):
+        if "freeze" in fault and fault.get("clocks") == "stop":
+            case = put(case, ("faults", index, "clocks"), "run")
     return _without_faults(lambda fault: fault_type(fault).category == "clock", case)
 
 

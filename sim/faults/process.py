@@ -7,10 +7,10 @@ nodes, and registers what undoes it. The nemesis makes those calls when the faul
 
 from __future__ import annotations
 
-from collections.abc import Iterator
+from collections.abc import Iterator, Mapping
 from dataclasses import replace
 from functools import partial
-from typing import TYPE_CHECKING, Annotated
+from typing import TYPE_CHECKING, Annotated, Any, Literal
 
 from pydantic import Field
 
@@ -326,23 +326,35 @@ class Pause(ProcessFault):
 
 
 class Freeze(Fault):
-    """Freeze the whole machine, as the migration of a virtual machine does. Nothing answers.
+    """Freeze the whole machine, as when a virtual machine is suspended or migrated. Nothing answers.
 
-    When the machine resumes, its clocks include the time for which it was frozen. The process then handles
-    queued messages and expired timers.
+    When the machine resumes, the process handles queued messages and expired timers. Whether its clocks have
+    counted the lost time depends on the hypervisor. Those of a Linux guest that QEMU suspends do not, so a
+    leader resumes with a lease that still looks valid. If you leave out `clocks`, they keep running, but a
+    run in which that could hide split brain is inconclusive.
     """
 
-    example = "{at: 10s, freeze: leader, for: 5s}"
+    example = "{at: 10s, freeze: leader, clocks: stop, for: 5s}"
     noun = "machine freeze"
     category = "pause"
     acts_on = "process"
     hits_machine = True
     freeze: Targets = Field(description="nodes whose machine is frozen")
     for_: RequiredDuration
+    clocks: Literal["stop", "run"] | None = Field(
+        None, description="whether the monotonic and wall clocks stop with the machine, or keep running"
+    )
+
+    @classmethod
+    def describe(cls, entry: Mapping[str, Any]) -> str:
+        """Return a phrase such as "machine freeze of the leader with stopped clocks"."""
+        phrase = super().describe(entry)
+        return f"{phrase} with stopped clocks" if entry.get("clocks") == "stop" else phrase
 
     def describe_event(self, on: ActiveFault) -> str:
         """Return a clause such as "n1's machine froze"."""
-        return f"{name_parts(on.targets, 'machine')} froze"
+        clause = f"{name_parts(on.targets, 'machine')} froze"
+        return f"{clause} with stopped clocks" if self.clocks == "stop" else clause
 
     def _fitness_of(self, node: Node, held: Held) -> Fitness:
         return _rate(node, can_act=node.up and not node.frozen)
@@ -350,6 +362,9 @@ class Freeze(Fault):
     def begin(self, on: ActiveFault) -> None:
         """Freeze the targets whose process is running."""
         _suspend(on, frozen=True)
+        if self.clocks == "stop":
+            for node in on.nodes:
+                node.stop_clock()
 
 
 def _suspend(on: ActiveFault, frozen: bool) -> None:

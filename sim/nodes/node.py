@@ -47,6 +47,7 @@ from sim.rng.sampling import Sampler
 from sim.trace.records import (
     BecameLeader,
     BecameServerLeader,
+    ClockChanged,
     Crashed,
     Exited,
     LeadershipChecked,
@@ -231,6 +232,7 @@ class Node:
         self.host = None
         self.paused = False
         self.frozen = False
+        self._suspend_clock(False)
         self.handlers = self.down_table
         for timer in self.clock.timers:
             if timer is not self._tcp_timer:
@@ -331,6 +333,16 @@ class Node:
         if not was_paused:
             self.trace.announce(Paused(self.now, self.name, frozen))
 
+    def stop_clock(self) -> None:
+        """Stop the clock of a frozen machine. It starts again with the machine, and has lost that time."""
+        if self.frozen:
+            self._suspend_clock(True)
+
+    def _suspend_clock(self, is_suspended: bool) -> None:
+        if is_suspended != self.clock.is_suspended:
+            self.clock.set_suspended(is_suspended)
+            self.trace.add_event(ClockChanged(self.now, self.name, 0, self.clock.rate_ppb / 1000))
+
     def _hold_events(self) -> None:
         self.handlers = UniformHandlers(self._hold, None if self.frozen else self.tcp.handlers)
         self._divert_timers()
@@ -371,6 +383,7 @@ class Node:
     def thaw(self) -> None:
         """Let the kernel of a frozen machine catch up, while its process stays paused."""
         self.frozen = False
+        self._suspend_clock(False)
         self._hold_events()
         arrivals = self.inbox
         self.inbox = deque()

@@ -217,3 +217,23 @@ def test_the_connections_of_plain_raft_to_its_store_can_be_reset() -> None:
     )
 
     assert "were reset" in result.metrics.facts.of(FaultStarted)[0].event
+
+
+@pytest.mark.parametrize(("clocks", "counted_s"), [({}, 9), ({"clocks": "run"}, 9), ({"clocks": "stop"}, 4)])
+def test_a_frozen_machine_loses_time_only_if_its_clocks_stop(clocks: dict[str, str], counted_s: int) -> None:
+    cluster = world([{"at": "1s", "freeze": "n1", "for": "5s", **clocks}])
+    clock = at(cluster, 500).nodes["n1"].clock
+    monotonic_ns = clock.now()
+    wall_ns = clock.wall()
+
+    at(cluster, 9500)
+
+    assert clock.now() - monotonic_ns == clock.wall() - wall_ns == counted_s * 1000 * MS
+
+
+def test_the_clocks_of_a_frozen_machine_start_again_when_it_is_reset() -> None:
+    """They stand from 1 s to 3 s. The battery keeps the wall clock running from then on."""
+    freeze = {"every": "1h", "first": "1s", "freeze": "n1", "clocks": "stop", "for": "7s"}
+    cluster = world([freeze, {"every": "1h", "first": "3s", "power_off": "n1", "for": "1s"}])
+
+    assert at(cluster, 6000).nodes["n1"].clock.error_ns() == -2000 * MS

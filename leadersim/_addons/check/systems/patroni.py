@@ -27,7 +27,10 @@ ALL_FAULTS = FAULTS | {
         "{server} hangs for {size}", {"pause": "servers"}, "for", "{server} outage"
     ),
     "patroni_paused": FaultRow("Patroni hangs for {size}", {"pause": "leader", "process": "patroni"}, "for"),
-    "machine_frozen": FaultRow("primary's VM frozen for {size}", {"freeze": "leader"}, "for"),
+    # Stopped clocks are the worse case: neither the watchdog nor Patroni's loop is due when the VM resumes.
+    "machine_frozen": FaultRow(
+        "primary's VM frozen for {size}", {"freeze": "leader", "clocks": "stop"}, "for"
+    ),
 }
 
 
