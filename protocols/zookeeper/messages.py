@@ -135,6 +135,7 @@ class Ack:
 
     zxid: int
 
+    overtakes_saves = False  # unlike everything else that a serving follower sends
     label = "acknowledge"
 
 

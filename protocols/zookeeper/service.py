@@ -429,4 +429,6 @@ class KeyValueService(Service):
         peer = self.peer
         leader = peer.servers[peer.vote.leader - 1] if peer.serving else None
         epoch = peer.history.accepted_epoch
-        self.host.send(to, Reply(request.client, request.serial, outcome, value, leader, epoch))
+        reply = Reply(request.client, request.serial, outcome, value, leader, epoch)
+        # A quorum has what is committed, so unlike `Host.send`, this does not wait for the server's own disk.
+        peer.connections.stack.machine.transmit(to, reply)

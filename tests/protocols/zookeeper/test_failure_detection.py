@@ -6,7 +6,7 @@ tick. The clock stands still unless a test moves it, which keeps the socket time
 
 import pytest
 
-from leadersim import run
+from leadersim import Result, run
 from protocols.api import MS, SECOND
 from protocols.testing import Sent
 from protocols.zookeeper.messages import (
@@ -117,6 +117,67 @@ def test_a_synchronising_follower_counts_for_init_limit_plus_sync_limit_ticks() 
 
     # n3 connected in tick 1 and counts up to tick 7, so the leader steps down seven ticks from now.
     assert count_beats_until_step_down(server) == 2 * 7
+
+
+def pass_beats(server: ScriptedServer, count: int) -> None:
+    """Let time pass, in which the followers n1 and n3 answer pings for as long as they are connected."""
+    for _ in range(count):
+        server.host.now_ns += TICK // 2
+        server.fire("beat")
+        for node in filter(server.is_connected, ("n1", "n3")):
+            server.tell(node, QuorumPing())
+
+
+def test_a_leader_drops_a_follower_that_leaves_a_proposal_unacknowledged_for_sync_limit_ticks() -> None:
+    server = ScriptedServer(sync_limit=2)
+    server.lead("n1", "n3")
+    server.tell("n3", Ack(server.propose()))
+
+    pass_beats(server, 3)
+    assert server.is_connected("n1")
+    pass_beats(server, 1)
+
+    assert not server.is_connected("n1")
+    assert server.is_connected("n3")
+
+
+def test_after_an_acknowledgement_a_leader_times_only_its_newest_proposal() -> None:
+    """The proposals are sent after 0, 1 and 2 beats. The second is overdue after 5, and the third after 6."""
+    server = ScriptedServer(sync_limit=2)
+    server.lead("n1", "n3")
+    zxids = []
+    for _ in range(3):
+        zxids.append(server.propose())
+        pass_beats(server, 1)
+    server.tell("n1", Ack(zxids[0]))
+
+    pass_beats(server, 2)
+    assert server.is_connected("n1")
+    pass_beats(server, 1)
+
+    assert not server.is_connected("n1")
+
+
+def run_with_disk_fault(disk: dict[str, object], sync_limit: int) -> Result:
+    protocol = {"name": "zookeeper-ensemble", "tick_time": "500ms", "sync_limit": sync_limit}
+    workload = {"name": "database-primary", "rate": "3/s"}
+    fault = {"at": "1s", "disk": disk, "for": "7s"}
+    return run({"duration": "10s", "protocol": protocol, "workload": workload, "faults": [fault]})
+
+
+@pytest.mark.parametrize(("sync_limit", "has_election"), [(2, True), (6, False)])
+def test_syncs_of_almost_sync_limit_cause_an_election(sync_limit: int, has_election: bool) -> None:
+    """A proposal waits for the sync under way and for its own, so for 1 to 2 s. Two ticks are 1 s."""
+    result = run_with_disk_fault({"of": "all", "fsync": "980ms"}, sync_limit)
+
+    assert bool(result.metrics["leadership_lost"]) is has_election
+
+
+def test_a_leader_whose_disk_hangs_keeps_pinging_and_commits_through_its_followers() -> None:
+    result = run_with_disk_fault({"of": "leader", "stall": True}, sync_limit=2)
+
+    assert result.metrics["leadership_lost"] == 0
+    assert result.metrics["downtime"] == 0
 
 
 def test_a_rebooted_follower_counts_once_towards_the_quorum() -> None:
