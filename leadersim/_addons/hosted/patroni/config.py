@@ -1,8 +1,9 @@
 """Reads a patroni.yml, and writes the one that each simulated member gets.
 
 The file is untrusted and holds passwords. Only the settings in the tables below are taken from it, each as a
-number, a flag or one of a few words. Patroni never sees the rest, so no script can run, no path is opened and
-no secret can appear in a trace. The names of the other settings are listed in a notice.
+number, a flag or one of a few words. So is any other number or flag directly under bootstrap.dcs, where new
+releases add the settings of a failover. Patroni never sees the rest, so no script can run, no path is opened
+and no secret can appear in a trace. The names of the other settings are listed in a notice.
 """
 
 import re
@@ -35,6 +36,7 @@ _SECONDS_MAX = 86_400
 _PRIORITIES = {"nofailover": "failover_priority", "nosync": "sync_priority"}
 _QUOTED = re.compile(r""" *('(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*")""")
 _SYNTAX = re.compile(r"'([-,:?\[\]{}]|\\t|<(scalar|(block|stream|document) [a-z ]+)>)'")
+_SECRET = re.compile("password|token|secret|auth$", re.IGNORECASE)
 _MILLISECONDS = {"": 1, "ms": 1, "s": 1000, "min": 60_000, "h": 3_600_000}
 
 
@@ -104,6 +106,12 @@ def milliseconds(value: Any) -> int | None:
     return int(found[1]) * _MILLISECONDS[found[2]] if found and found[2] in _MILLISECONDS else None
 
 
+def _is_number_or_flag(value: Any) -> bool:
+    """Return whether a value is a flag or a number, which may have a unit, as in `30min`."""
+    is_number = re.fullmatch(r"-?\d{1,18}(\.\d{0,18})? ?(us|ms|s|min|h|d|[kMGT]?B)?", str(value))
+    return bool(is_number) or _flag(value) is not None
+
+
 def _checksums(options: Any) -> tuple[str, ...] | None:
     return ("data-checksums",) if isinstance(options, list | tuple) and "data-checksums" in options else None
 
@@ -166,7 +174,8 @@ def read_config(
     # The output of `patronictl show-config` is only the section bootstrap.dcs of a patroni.yml.
     is_dynamic = document.keys().isdisjoint({"scope", "restapi", *_FILE} - {"postgresql"})
     if is_dynamic and not is_saved:
-        if document.keys().isdisjoint(_DYNAMIC):
+        is_inline_setting = not isinstance(source, str) and any(map(_is_passed_on, document.items()))
+        if document.keys().isdisjoint(_DYNAMIC) and not is_inline_setting:
             raise ValueError("found none of Patroni's settings, expected a patroni.yml")
         document = {"bootstrap": {"dcs": document}}
 
@@ -220,6 +229,18 @@ def _abridge(value: Any) -> Any:
     return [None] if value else []
 
 
+def _is_passed_on(setting: tuple[Any, Any]) -> bool:
+    """Return whether Patroni gets a setting of bootstrap.dcs that `_DYNAMIC` does not list."""
+    key, value = setting
+    # A paused cluster would never fail over, so it is simulated as if it were resumed.
+    is_allowed = _is_name(key) and key != "pause" and not _SECRET.search(key)
+    return is_allowed and _is_number_or_flag(_abridge(value))
+
+
+def _is_name(key: Any) -> bool:
+    return isinstance(key, str) and bool(re.fullmatch(r"[\w.-]{1,63}", key))
+
+
 def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[str, Any]:
     """Return the settings of `section` that `table` lists, and add the names of the others to `unused`."""
     if not isinstance(section or {}, Mapping):
@@ -230,11 +251,12 @@ def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[st
         read = table.get(key)
         # In `{password: a,b}`, the rest of the password is a key without a value.
         is_rest = follows_secret and value is None and read is None
-        follows_secret = is_rest or bool(re.search("password|token|secret|auth$", str(key)))
-        is_name = isinstance(key, str) and re.fullmatch(r"[\w.-]{1,63}", key) and not is_rest
-        name = path + (key if is_name else "?")
+        follows_secret = is_rest or bool(_SECRET.search(str(key)))
+        name = path + (key if _is_name(key) and not is_rest else "?")
         if isinstance(read, Mapping):
             selected[key] = _select(value, read, f"{name}.", unused)
+        elif read is None and table is _DYNAMIC and _is_passed_on((key, value)):
+            selected[key] = value
         elif read is None:
             unused.append(name)
         else:
@@ -313,6 +335,10 @@ def _remarks_on_settings(document: Mapping[str, Any], used: Mapping[str, Any]) -
     remarks = []
     if _flag(_at(document, "bootstrap.dcs.pause")):
         remarks.append("the cluster is paused and would not fail over; it is simulated as if it were resumed")
+    if others := [key for key in _at(used, "bootstrap.dcs") or () if key not in _DYNAMIC]:
+        remarks.append(
+            f"passed on to Patroni, which ignores names that it does not know: {', '.join(others)}"
+        )
     mode = _at(document, "watchdog.mode")
     is_off = not isinstance(mode, str | bool) or str(mode).lower() in ("off", "disable", "disabled", "false")
     if _at(used, "watchdog.mode") == "off" and not is_off:

@@ -1,7 +1,7 @@
 """Observes what decides whether Patroni may promote a member: the keys in the DCS, and each member's WAL.
 
 Patroni itself is not asked, so one that refuses a promotion without a reason still fails the run.
-Source: `is_healthiest_node` and `_is_healthiest_node` in patroni/ha.py of Patroni 4.1.
+Source: `is_healthiest_node` and `_is_healthiest_node` in patroni/ha.py of Patroni 4.1 and 5.0.
 """
 
 from __future__ import annotations

@@ -90,6 +90,7 @@ class Postgres:
         self.is_standby = self._is_promoting = False
         self.pid = self.started_at_ns = self._term = 0
         self.settings = Settings(DEFAULTS)
+        self.reloads = 0
         self._options: dict[str, str] = {}
         self._backlog: list[Callable[[], None]] | None = None  # what is due while it is paused
         self._next_step: Callable[[], None] = lambda: None
@@ -179,6 +180,7 @@ class Postgres:
     def _reload(self) -> None:
         if self.phase != "running":
             return
+        self.reloads += 1
         old = dict(self.settings)
         self.settings.load(self.read_settings())
         moved = any(old[name] != self.settings[name] for name in ("primary_conninfo", "primary_slot_name"))

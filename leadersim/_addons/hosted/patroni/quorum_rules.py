@@ -1,6 +1,6 @@
 """What a primary of Patroni needs, and which standbys may succeed it.
 
-Source: `is_healthiest_node` and `_is_healthiest_node` in patroni/ha.py of Patroni 4.1.
+Source: `is_healthiest_node` and `_is_healthiest_node` in patroni/ha.py of Patroni 4.1 and 5.0.
 """
 
 from dataclasses import dataclass

@@ -129,6 +129,11 @@ def _if_streaming(value: Callable[[Postgres], Any]) -> Callable[[Postgres, Any],
     return lambda server, _: value(server) if server.receiver.is_streaming else None
 
 
+def _reload(server: Postgres, _: object) -> bool:
+    server.reload()
+    return True
+
+
 _EXPRESSIONS: dict[str, Callable[[Any, re.Match[str]], Any]] = {
     # The first pattern that is found in an expression gives its value.
     r"^\(SELECT json_agg\(s\.\*\) FROM \((SELECT .*)": lambda server, found: _slots(server, found[1]) or None,
@@ -145,6 +150,9 @@ _EXPRESSIONS: dict[str, Callable[[Any, re.Match[str]], Any]] = {
     r"^pg_postmaster_start_time": lambda server, _: datetime.datetime.fromtimestamp(
         server.started_at_ns / SECOND, datetime.UTC
     ),
+    # Patroni only asks whether this has changed, and two reloads can fall on one simulated instant.
+    r"^pg_conf_load_time\(\)$": lambda server, _: server.reloads,
+    r"^pg_reload_conf\(\)$": _reload,
     r"^pg_last_xact_replay_timestamp|^NULL$": lambda server, _: None,
     r"received_tli": _if_streaming(_timeline),
     r"written_lsn|latest_end_lsn": _if_streaming(lambda server: server.position.offset),
@@ -163,6 +171,28 @@ def _expression(text: str) -> tuple[Callable[[Any, re.Match[str]], Any], re.Matc
         if found := re.search(pattern, text):
             return value, found
     refuse_unsimulated(f"the SQL expression {text}")
+
+
+def _evaluate(server: Any, text: str) -> Any:
+    value, found = _expression(text)
+    return value(server, found)
+
+
+def _holds(server: Any, condition: str, values: Any) -> bool:
+    """Return the truth of a condition such as `a() = %s AND NOT b()`. `values` has those of the `%s`."""
+    remaining = iter(values or ())
+    for term in condition.replace("pg_catalog.", "").split(" AND "):
+        if comparison := re.fullmatch(r"(.+) (=|<>) (.+)", term):
+            left, operator, right = comparison.groups()
+            other = next(remaining) if right == "%s" else _evaluate(server, right)
+            is_true = (_evaluate(server, left) == other) == (operator == "=")
+        elif term.startswith("NOT "):
+            is_true = not _evaluate(server, term.removeprefix("NOT "))
+        else:
+            is_true = _evaluate(server, term)
+        if not is_true:
+            return False
+    return True
 
 
 # Statements -----------------------------------------------------------------------------------------
@@ -226,7 +256,17 @@ def _execute(server: Any, statement: str, values: Any) -> Rows:
         return _settings(server, statement, values)
     if not statement.startswith("SELECT "):
         refuse_unsimulated(f"the SQL statement {statement}")
-    return [tuple(value(server, found) for value, found in map(_expression, _columns(statement)))]
+    return _select(server, statement, values)
+
+
+def _select(server: Any, statement: str, values: Any) -> Rows:
+    if "FROM" not in statement:
+        statement, _, condition = statement.partition(" WHERE ")
+        if condition and not _holds(server, condition, None):
+            return []
+        if values:  # only conditions have parameters
+            return [(_holds(server, statement.removeprefix("SELECT "), values),)]
+    return [tuple(_evaluate(server, column) for column in _columns(statement))]
 
 
 class Connection:

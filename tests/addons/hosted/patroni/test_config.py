@@ -56,6 +56,16 @@ def with_file(folder: Path, text: str, *overrides: str) -> Scenario:
     return load(folder / "mine.yaml", overrides=overrides, trusted=False)
 
 
+def test_any_number_or_flag_of_bootstrap_dcs_is_passed_on_unless_it_may_be_a_secret() -> None:
+    passed = {"primary_race_backoff": 60, "member_slots_ttl": "30min", "future_switch": True}
+    withheld = {"pause": True, "api_token": 123456, "future_script": "rm x", "future_list": [1]}
+
+    written = read_config({"bootstrap": {"dcs": passed | withheld}})["config"].written
+
+    assert written["bootstrap"]["dcs"] == passed
+    assert read_config(written)["config"].written == written  # as a saved scenario is read
+
+
 def test_the_file_sets_the_parameters_unless_the_scenario_does(tmp_path: Path) -> None:
     found = with_file(tmp_path, FILE, "protocol.ttl=50s").protocol.parameters
 

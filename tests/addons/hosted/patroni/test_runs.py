@@ -107,12 +107,21 @@ def test_a_crash_loses_the_commits_of_the_replication_lag_and_waits_for_the_repl
 def test_an_old_primary_can_stream_again_only_after_a_rewind(settings: dict[str, Any], action: str) -> None:
     """Strict mode confirms nothing without the old primary, which is the only possible standby."""
     strict: dict[str, Any] = {"synchronous_mode": True, "synchronous_mode_strict": True}
-    result = run(short(CUT_OFF, nodes=2, duration="70s", **strict, **settings))
+    cut_off = CUT_OFF | {"at": "20s"}  # Patroni 5 needs three cycles to make a standby synchronous
+    result = run(short(cut_off, nodes=2, duration="75s", **strict, **settings))
 
     assert "demoting self because DCS is not accessible" in logged(result)
     assert action in logged(result)
     assert result.metrics["lost_writes"] == 0
     assert bool(result.metrics["not_recovered"]) == (not action)
+
+
+def test_the_standbys_wait_a_cycle_before_they_race_with_primary_race_backoff() -> None:
+    """Patroni 5 defers the race for at least loop_wait, which is 5 s."""
+    stop = {"at": "15s", "stop": "leader"}
+
+    assert run(short(stop, duration="20s")).metrics["handover_time"] < 5
+    assert run(short(stop, duration="20s", config={"primary_race_backoff": 60})).metrics["handover_time"] > 5
 
 
 def test_a_quorum_commit_needs_only_one_of_two_standbys() -> None:
