@@ -30,7 +30,7 @@ class Conditions:
     token: Callable[[], Any] | None
 
     def evaluate(self) -> Belief | None:
-        """Call the functions in order, and return None as soon as one of them returns a false value."""
+        """Call the functions in order, and return None as soon as one of them says that it does not lead."""
         remaining_ns = token = None
         if self.is_leader is not None and not _truth(_call(self.is_leader)):
             return None
@@ -39,10 +39,12 @@ class Conditions:
                 return None
             remaining_ns = _remaining_ns(deadline)
         if self.token is not None:
-            if not (token := _call(self.token)):
+            token = _call(self.token)
+            is_term_zero = self.is_leader is not None and type(token) is int and token == 0
+            if not (token or is_term_zero):
                 return None
             if type(token) is not int or token < 0:
-                raise UserError(f"`leading`: `token` returned {token!r}; return a positive int, or None")
+                raise UserError(f"`leading`: `token` returned {token!r}; return an int of 0 or more, or None")
         return Belief(remaining_ns, token)
 
 

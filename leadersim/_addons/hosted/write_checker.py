@@ -26,7 +26,7 @@ from sim.workloads.resource import (
 if TYPE_CHECKING:
     from sim.world import World
 
-NEVER_LED = 0
+NEVER_LED = -1
 """The term of a process that has not been leader."""
 OVERLAP = "two_in_critical_section"
 
@@ -118,7 +118,7 @@ class WriteChecker(AnomalyChecker):
         """Report a call that began while one was in progress on the node `other`."""
         evidence = f"{node} called {function} while leader-only work was still running on {other}"
         self.made_at = ""
-        self.count(OVERLAP, RESOURCE, node, self.world.leading_term(node) or NEVER_LED, evidence)
+        self.count(OVERLAP, RESOURCE, node, self.world.leading_term(node) or 0, evidence)
         if not self.fenced:
             self._report("exclusive_work", (other, node), evidence)
 

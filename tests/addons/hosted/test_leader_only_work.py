@@ -86,6 +86,22 @@ def test_a_copy_that_never_led_is_no_replaced_leader() -> None:
     assert result.metrics["stale_writes"] == 0
 
 
+def test_a_copy_whose_is_leader_is_true_leads_even_in_term_0() -> None:
+    """The write of n1 is that of a leader. n2 begins to lead beside it a second later."""
+    result = run_two_copies("jobs:SPEC", {"form": "instant", "declares": "from zero"})
+
+    led = [(record.node, record.term) for record in result.records if type(record) is BecameLeader]
+    assert led == [("n1", 0), ("n2", 1)]
+    assert "leader_writes" not in violated(result)
+    assert result.metrics["split_brain_time"] > 0
+
+
+def test_a_token_of_0_alone_does_not_make_a_leader() -> None:
+    result = run_two_copies("jobs:SPEC", {"form": "instant", "declares": "only token from zero"})
+
+    assert [record.node for record in result.records if type(record) is BecameLeader] == ["n2"]
+
+
 def test_a_shared_token_does_not_show_that_no_write_was_stale() -> None:
     """Writes are ordered by their tokens."""
     result = run_two_copies("jobs:SPEC", {"declares": "shared"})
@@ -96,7 +112,7 @@ def test_a_shared_token_does_not_show_that_no_write_was_stale() -> None:
 
 @pytest.mark.parametrize(
     ("declares", "hint"),
-    [("float", "until=f"), ("datetime", "until=f"), ("milliseconds", "seconds as"), ("flag", "positive int")],
+    [("float", "until=f"), ("datetime", "until=f"), ("milliseconds", "seconds as"), ("flag", "an int")],
 )
 def test_a_value_of_the_wrong_kind_is_refused(declares: str, hint: str) -> None:
     """The value is refused even if the program catches every exception."""

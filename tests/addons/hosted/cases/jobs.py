@@ -54,6 +54,8 @@ DECLARATIONS = {
     "nothing": lambda: None,
     "n1": lambda: leading(lambda: node() == "n1"),
     "token": lambda: leading(token=lambda: int(node()[1])),
+    "from zero": lambda: leading(lambda: True, token=lambda: int(node() == "n2")),
+    "only token from zero": lambda: leading(token=lambda: int(node() == "n2")),
     "shared": lambda: leading(token=lambda: 7),
     "float": lambda: leading(lambda: 0.0),
     "datetime": lambda: leading(datetime.datetime.now),
