@@ -103,12 +103,12 @@ class Bully(_Protocol):
 
 class ConsulCluster(_Protocol):
     def __init__(self, *, nodes: int | None = None, raft_multiplier: int | None = None, raft_prevote_disabled: bool | None = None, cleanup_dead_servers: bool | None = None, min_quorum: int | None = None, leave_on_terminate: bool | None = None, unsafe: bool | None = None, timeout: _duration | None = None) -> None:
-        r"""Leader election among Consul servers on hashicorp/raft 1.7 and later
+        r"""Leader election among the servers of Consul 1.20.2 and later
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
-            raft_prevote_disabled: raft_prevote_disabled: turns pre-vote off, which makes a failover take about 50% longer. Also set it to true to simulate releases from before June 2024, which have neither pre-vote nor this setting.
+            raft_prevote_disabled: raft_prevote_disabled: turns pre-vote off, which makes a failover take about 50% longer. Also set it to true to simulate Consul 1.13.4 to 1.20.1, which have neither pre-vote nor this setting. Earlier releases are not modelled.
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             leave_on_terminate: leave_on_terminate: on SIGTERM a server hands over the leadership and gives up its vote, even below min_quorum. Otherwise it exits at once.
@@ -132,7 +132,7 @@ class ConsulLock(_Protocol):
             grace_period: How long the holder keeps working after it learns that it has lost the lock. `consul lock` sends its child SIGTERM, and kills it after 5s. Set 0 for a child that ends at once.
             retry_interval: The delay after a failed attempt to acquire the lock. `consul lock` exits instead of retrying, so for that command this is the time until its supervisor restarts it.
             raft_multiplier: performance.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
-            raft_prevote_disabled: raft_prevote_disabled: turns pre-vote off, which makes a failover take about 50% longer. Also set it to true to simulate releases from before June 2024, which have neither pre-vote nor this setting.
+            raft_prevote_disabled: raft_prevote_disabled: turns pre-vote off, which makes a failover take about 50% longer. Also set it to true to simulate Consul 1.13.4 to 1.20.1, which have neither pre-vote nor this setting. Earlier releases are not modelled.
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             release_on_stop: The application handles SIGTERM, and releases the lock before it exits. Otherwise its successor waits for the lock to expire.
@@ -142,7 +142,7 @@ class ConsulLock(_Protocol):
         """
 
 class Etcd(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, pre_vote: bool | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, recipe: Literal['election', 'mutex'] | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, pre_vote: bool | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, recipe: Literal['election', 'mutex'] | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6', 'etcd-3.7'] | None = None) -> None:
         r"""Leader election among etcd clients, using leases (concurrency.Election or Mutex)
 
         Args:
@@ -166,8 +166,8 @@ class Etcd(_Protocol):
         """
 
 class EtcdCluster(_Protocol):
-    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, membership: Literal['fixed', 'single', 'joint'] | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
-        r"""Leader election among the members of etcd 3.4 to 3.6, with etcd's own settings
+    def __init__(self, *, nodes: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, pre_vote: bool | None = None, snapshot_count: int | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, membership: Literal['fixed', 'single', 'joint'] | None = None, voters: int | None = None, learners: int | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6', 'etcd-3.7'] | None = None) -> None:
+        r"""Leader election among the members of etcd 3.4 to 3.7, with etcd's own settings
 
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
@@ -185,7 +185,7 @@ class EtcdCluster(_Protocol):
         """
 
 class EtcdNaiveBlindPut(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, pre_vote: bool | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, pre_vote: bool | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6', 'etcd-3.7'] | None = None) -> None:
         r"""UNSAFE, from tutorials: a node that finds no leader key in etcd puts it unconditionally
 
         Args:
@@ -208,7 +208,7 @@ class EtcdNaiveBlindPut(_Protocol):
         """
 
 class EtcdNaiveKeyPerNode(_Protocol):
-    def __init__(self, *, nodes: int | None = None, servers: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, pre_vote: bool | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6'] | None = None) -> None:
+    def __init__(self, *, nodes: int | None = None, servers: int | None = None, heartbeat_interval: _duration | None = None, election_timeout: _duration | None = None, initial_cluster_state: Literal['new', 'existing'] | None = None, pre_vote: bool | None = None, write_interval: _duration | None = None, ensure_leadership: Literal['never', 'when_stalled', 'always'] | None = None, lease_checkpoint_interval: _duration | None = None, ttl: _duration | None = None, request_timeout: _duration | None = None, keep_alive_time: _duration | None = None, keep_alive_timeout: _duration | None = None, unsafe: bool | None = None, timeout: _duration | None = None, preset: Literal['etcd-3.4', 'etcd-3.5', 'etcd-3.6', 'etcd-3.7'] | None = None) -> None:
         r"""UNSAFE, from tutorials: each node puts its own key in etcd and leads if the key is new
 
         Args:
@@ -314,7 +314,7 @@ class NomadCluster(_Protocol):
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             raft_multiplier: server.raft_multiplier: scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. At most 10.
-            pre_vote: Nomad has pre-vote since 1.9, and no setting for it. false simulates an older release.
+            pre_vote: Nomad has pre-vote since 1.9, and no setting for it. false simulates the earlier releases back to 1.4.2. Those before that are not modelled.
             cleanup_dead_servers: autopilot.cleanup_dead_servers: the leader removes a failed server, which lowers the quorum. When that server returns, it has no vote until a leader has added it again.
             min_quorum: autopilot.min_quorum: no failed server is removed if fewer voters than this would remain.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
@@ -434,7 +434,7 @@ class VaultCluster(_Protocol):
         Args:
             nodes: Number of servers. Typically 3 or 5, which tolerate 1 or 2 failures.
             performance_multiplier: performance_multiplier in storage "raft": scales the timeouts of hashicorp/raft, which are 1s for followers and candidates and 500ms for the leader. It has no limit.
-            pre_vote: Vault has pre-vote since 1.18, and no setting for it. false simulates an older release.
+            pre_vote: Vault has pre-vote since 1.18, and no setting for it. false simulates the earlier releases back to 1.12.0. Those before that are not modelled.
             cleanup_dead_servers: As in `vault operator raft autopilot set-config`: the active node removes a dead server, which lowers the quorum. That server does not get its vote back when it returns.
             dead_server_last_contact_threshold: How long a server must be silent before it counts as dead. Must be at least one minute. This time starts again from zero when another node becomes active.
             min_quorum: No dead server is removed if fewer voters than this would remain. Must be at least 3 if cleanup_dead_servers is on.
@@ -451,7 +451,7 @@ class ZkCreateWatch(_Protocol):
         Args:
             tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
-            sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
+            sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit). A leader also drops a follower that takes this long to acknowledge a write.
             nodes: Number of contenders, which are ZooKeeper clients.
             servers: Number of servers in the ensemble.
             session_timeout: The session timeout that clients request. Servers clamp it to between min_session_timeout and max_session_timeout. A crashed leader is replaced when its session expires.
@@ -469,7 +469,7 @@ class ZkNaiveCreate(_Protocol):
         Args:
             tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
-            sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
+            sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit). A leader also drops a follower that takes this long to acknowledge a write.
             nodes: Number of contenders, which are ZooKeeper clients.
             servers: Number of servers in the ensemble.
             session_timeout: The session timeout that clients request. Servers clamp it to between min_session_timeout and max_session_timeout. A crashed leader is replaced when its session expires.
@@ -487,7 +487,7 @@ class Zookeeper(_Protocol):
         Args:
             tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
-            sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
+            sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit). A leader also drops a follower that takes this long to acknowledge a write.
             nodes: Number of contenders, which are ZooKeeper clients.
             servers: Number of servers in the ensemble.
             recipe: The election recipe: the documented one, in which each contender watches its predecessor (sequential); a variant in which all watch the whole list (herd); Curator's LeaderLatch (curator); or kazoo's Election, whose leader does not step down when its session is lost (kazoo).
@@ -507,7 +507,7 @@ class ZookeeperEnsemble(_Protocol):
         Args:
             tick_time: The basic time unit (tickTime). init_limit, sync_limit and the default bounds on session timeouts are multiples of it, and sessions expire only at ticks. The default is that of zoo_sample.cfg.
             init_limit: Number of ticks that followers have to connect to a new leader and synchronise with it (initLimit).
-            sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit).
+            sync_limit: Number of ticks without a message after which a leader drops a follower, or a follower leaves its leader (syncLimit). A leader also drops a follower that takes this long to acknowledge a write.
             nodes: Number of servers.
             unsafe: Allow dangerous settings. Values that cannot be simulated are still refused.
             timeout: How long a leader may be silent before it can be replaced. Timers that you do not set are derived from this value.
@@ -537,7 +537,7 @@ class DatabasePrimary(_Workload):
             clients: Number of clients.
             attempt_timeout: Timeout after which an unanswered request is retried. Must be at most deadline. 0 means 300ms, or three round trips if those take longer.
             deadline: A client stops retrying a command this long after it first sent it.
-            retry_interval: Delay before a retry when the server refused the request and named no leader.
+            retry_interval: Delay before a retry when the server refused the request and named no leader. Unless you set it, the clients of zookeeper-ensemble wait as long as ZooKeeper's Java client does.
             arrival: Distribution of the gaps between commands: poisson (exponential) or steady (constant).
             loyal: Each client stays with one server (the first client with the first server, and so on) and does not follow redirects, as in Jepsen.
             reads: Fraction of the commands that are reads, from 0 to 100%. The others are writes.
@@ -597,7 +597,7 @@ class RateLimiter(_Workload):
             clients: Number of clients.
             attempt_timeout: Timeout after which an unanswered request is retried. Must be at most deadline. 0 means 300ms, or three round trips if those take longer.
             deadline: A client stops retrying a command this long after it first sent it.
-            retry_interval: Delay before a retry when the server refused the request and named no leader.
+            retry_interval: Delay before a retry when the server refused the request and named no leader. Unless you set it, the clients of zookeeper-ensemble wait as long as ZooKeeper's Java client does.
             arrival: Distribution of the gaps between commands: poisson (exponential) or steady (constant).
             loyal: Each client stays with one server (the first client with the first server, and so on) and does not follow redirects, as in Jepsen.
             limit: Maximum number of requests admitted in one window.
@@ -753,7 +753,7 @@ class Expect(dict[str, Any]):
         """
 
 class Scenario(_Scenario):
-    def __init__(self, *, schema: Literal[3] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, warm_up: Literal['auto'] | _duration | None = None, duration: _positiveDuration, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'etcd', 'etcd-cluster', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lease', 'lock-server', 'nomad-cluster', 'patroni', 'pysyncobj', 'raft', 'redis-sentinel', 'ring', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any] | ProtocolSpec, workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, occurs: _rate | None = None, lasts: _positiveDuration | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: _positiveDuration | None = None, client_timeout: _positiveDuration | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, accept: Sequence[Literal['connection-reset', 'frozen-clocks', 'half-open-connection', 'idle-disk', 'instant-stop', 'late-first-election', 'late-renewal', 'linearizable-reads', 'monitor-retries', 'no-data', 'no-pipelining', 'no-region', 'other-dcs', 'packet-loss', 'page-cache', 'paused-quorum', 'polled-timers', 'postgres-disk', 'session-given-up', 'slow-disk', 'unfinished-stall', 'vault-drain', 'vault-setup', 'watchdog-shared-machine', 'wiped-pair', 'zxid-ahead']] | Literal['connection-reset', 'frozen-clocks', 'half-open-connection', 'idle-disk', 'instant-stop', 'late-first-election', 'late-renewal', 'linearizable-reads', 'monitor-retries', 'no-data', 'no-pipelining', 'no-region', 'other-dcs', 'packet-loss', 'page-cache', 'paused-quorum', 'polled-timers', 'postgres-disk', 'session-given-up', 'slow-disk', 'unfinished-stall', 'vault-drain', 'vault-setup', 'watchdog-shared-machine', 'wiped-pair', 'zxid-ahead'] | None = None, preconditions: Sequence[str] | Mapping[str, Any] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
+    def __init__(self, *, schema: Literal[3] | None = None, name: str | None = None, title: str | None = None, description: str | None = None, start: str | None = None, warm_up: Literal['auto'] | _duration | None = None, duration: _positiveDuration, seed: int | None = None, protocol: Literal['bully', 'consul-cluster', 'consul-lock', 'etcd', 'etcd-cluster', 'etcd-naive-blind-put', 'etcd-naive-key-per-node', 'hashicorp-raft', 'kubernetes', 'lease', 'lock-server', 'nomad-cluster', 'patroni', 'pysyncobj', 'raft', 'redis-sentinel', 'ring', 'vault-cluster', 'zk-create-watch', 'zk-naive-create', 'zookeeper', 'zookeeper-ensemble'] | str | _Protocol | Mapping[str, Any] | ProtocolSpec, workload: Literal['external-store', 'database-primary', 'job-scheduler', 'distributed-lock', 'config-updates', 'rate-limiter'] | str | _Workload | Mapping[str, Any] | None = None, names: Mapping[str, Any] | None = None, machines: Sequence[Sequence[str]] | None = None, network: Network | Mapping[str, Any] | None = None, clocks: Clocks | Mapping[str, Any] | None = None, disk: Disk | Mapping[str, Any] | None = None, initial: Initial | Mapping[str, Any] | None = None, nodes: Nodes | Mapping[str, Any] | None = None, liveness: Liveness | Mapping[str, Any] | None = None, faults: Sequence[_Fault | Mapping[str, Any]] | None = None, occurs: _rate | None = None, lasts: _positiveDuration | None = None, stop_when: Trigger | Mapping[str, Any] | None = None, stop_after_faults: _positiveDuration | None = None, client_timeout: _positiveDuration | None = None, tie_break: Literal['fifo', 'seeded'] | None = None, must_tolerate: MustTolerate | Mapping[str, Any] | None = None, accept: Sequence[Literal['connection-reset', 'frozen-clocks', 'half-open-connection', 'idle-disk', 'instant-stop', 'late-first-election', 'late-renewal', 'linearizable-reads', 'monitor-retries', 'no-data', 'no-pipelining', 'no-region', 'other-dcs', 'packet-loss', 'page-cache', 'paused-quorum', 'polled-timers', 'postgres-disk', 'session-given-up', 'silent-server', 'slow-disk', 'unfinished-stall', 'vault-drain', 'vault-setup', 'watchdog-shared-machine', 'wiped-pair', 'zxid-ahead']] | Literal['connection-reset', 'frozen-clocks', 'half-open-connection', 'idle-disk', 'instant-stop', 'late-first-election', 'late-renewal', 'linearizable-reads', 'monitor-retries', 'no-data', 'no-pipelining', 'no-region', 'other-dcs', 'packet-loss', 'page-cache', 'paused-quorum', 'polled-timers', 'postgres-disk', 'session-given-up', 'silent-server', 'slow-disk', 'unfinished-stall', 'vault-drain', 'vault-setup', 'watchdog-shared-machine', 'wiped-pair', 'zxid-ahead'] | None = None, preconditions: Sequence[str] | Mapping[str, Any] | None = None, expect: Expect | Literal['safety'] | Mapping[str, Any] | None = None) -> None:
         r"""A cluster, the faults injected into it, and the expected outcome.
 
         Args:

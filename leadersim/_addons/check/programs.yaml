@@ -13,6 +13,7 @@
 #   has_config_file    whether a configuration file can set its timers
 #   release_gate       the feature gate that sets ReleaseOnCancel
 #   gates_off          the other feature gates of its election, which its defaults assume to be off
+#   checks_holder_since  its first release with client-go 0.38, which releases only a Lease that it holds
 #   versions           the oldest and the newest release that were read; for others, no default is used.
 #                      A library's versions are not those of the images, so they are only in `source`.
 #   source             the repository and the files
@@ -33,7 +34,8 @@ programs:
       renew_deadline: [--leader-elect-renew-deadline]
       retry_period: [--leader-elect-retry-period]
     has_config_file: true
-    versions: ["1.24", "1.37"]
+    checks_holder_since: "1.38"
+    versions: ["1.24", "1.38"]
     source: kubernetes/kubernetes, cmd/kube-scheduler/app/options/options.go,
       pkg/scheduler/apis/config/v1/defaults.go
 
@@ -42,7 +44,7 @@ programs:
     block: kubecontrollermanager
     preset: kube-controller-manager
     release_gate: ControllerManagerReleaseLeaderElectionLockOnExit
-    gates_off: [CoordinatedLeaderElection]
+    gates_off: [CoordinatedLeaderElection, LeaderElectionRecovery]
     switch: [--leader-elect]
     lease_duration: 15s
     renew_deadline: 10s
@@ -52,7 +54,8 @@ programs:
       lease_duration: [--leader-elect-lease-duration]
       renew_deadline: [--leader-elect-renew-deadline]
       retry_period: [--leader-elect-retry-period]
-    versions: ["1.24", "1.37"]
+    checks_holder_since: "1.38"
+    versions: ["1.24", "1.38"]
     source: kubernetes/kubernetes, cmd/kube-controller-manager/app/controllermanager.go
 
   - name: cloud-controller-manager

@@ -30,17 +30,14 @@ def _preset(
     timers: tuple[int, int, int],
     rule: str,
     releases_lease: bool,
-    fixed: tuple[str, ...] = (),
 ) -> Preset:
     names = "lease_duration", "renew_deadline", "retry_period"
     values: dict[str, object] = {key: length * SECOND for key, length in zip(names, timers, strict=True)}
     values |= {"timeout_rule": rule, "release_on_cancel": releases_lease}
     settings = {key: Setting(value, f"{release}: {files}") for key, value in values.items()}
-    return Preset(name, summary, settings, release, fixed)
+    return Preset(name, summary, settings, release)
 
 
-_COMPILED_IN = ("release_checks_holder",)
-"""What the flags --leader-elect-* of Kubernetes' own components cannot change."""
 _LIBRARY_GO = "openshift/library-go of October 2026"
 _LIBRARY_GO_FILES = "pkg/config/leaderelection and controllercmd/builder.go"
 
@@ -53,12 +50,13 @@ PRESETS = (
     _preset(
         "kube-controller-manager", "kube-controller-manager, which does not release its Lease on SIGTERM",
         "Kubernetes 1.37", "cmd/kube-controller-manager/app and resourcelock.NewFromKubeconfig",
-        (15, 10, 2), "half-renew-deadline", False, _COMPILED_IN,
+        (15, 10, 2), "half-renew-deadline", False,
     ),
     _preset(
-        "kube-scheduler", "kube-scheduler, which releases its Lease on SIGTERM",
+        "kube-scheduler",
+        "kube-scheduler, which releases its Lease on SIGTERM; for 1.38, set release_checks_holder",
         "Kubernetes 1.37", "cmd/kube-scheduler/app/options and resourcelock.NewFromKubeconfig",
-        (15, 10, 2), "half-renew-deadline", True, _COMPILED_IN,
+        (15, 10, 2), "half-renew-deadline", True,
     ),
     _preset(
         "client-go", "The example program of client-go; the library itself has no defaults",

@@ -16,6 +16,7 @@ import yaml
 from leadersim._addons.check.election import Location
 from sim.errors import needs_extra
 from sim.interface import is_command_line
+from sim.shell import quoted
 
 DEPTH_MAX = 100
 STEPS_MAX = 600_000
@@ -208,11 +209,14 @@ def suggest_system(system: str = "SYSTEM") -> str:
     return f"pass the product's own configuration file, or give its values: `{write_call(system)}`"
 
 
-def write_call(system: str) -> str:
-    """Return the command, or the call in Python, that checks a system without a file."""
-    if is_command_line():
-        return f"leadersim check {system} --set KEY=VALUE"
-    return f"check({system!r}, settings={{...}})"
+def write_call(system: str, values: dict[str, str] | None = None) -> str:
+    """Return the command, or the call in Python, that checks a system with these values and no file."""
+    if not is_command_line():
+        return f"check({system!r}, settings={values or '{...}'})"
+    arguments = ["leadersim", "check", system]
+    for key, value in (values or {"KEY": "VALUE"}).items():
+        arguments += [f"--{key}", value] if key in ("members", "replicas") else ["--set", f"{key}={value}"]
+    return quoted(arguments)
 
 
 def parse(document: ConfigDocument, errors: list[Unreadable]) -> Iterator[ConfigDocument]:

@@ -20,6 +20,7 @@ from leadersim._addons.check.election import (
 )
 from leadersim._addons.check.readers.documents import (
     KEYED,
+    Budget,
     ConfigDocument,
     ConfigEntry,
     ConfigNode,
@@ -145,6 +146,11 @@ class Draft(ConfiguredElection):
         """Return an empty draft, by default with the path and the location of its document."""
         name = name if name.strip("./") else document.path
         return cls(system, name, at or document.location, document=document)
+
+    @classmethod
+    def without_file(cls, system: str) -> Draft:
+        """Return an empty draft for a system that is named in place of a file."""
+        return cls.of(system, ConfigDocument(system, Location(system), [], Budget(system), path=system))
 
     @property
     def keys(self) -> list[str]:

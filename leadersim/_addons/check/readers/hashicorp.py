@@ -1,16 +1,17 @@
 """The Raft of Consul, Nomad and Vault (or OpenBao), and Vault's lock in Consul, in HCL or JSON."""
 
+import re
 from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
 from analysis.formatting import format_duration
 from analysis.grouping import group_by
-from leadersim._addons.check.election import FileFinding, FileSetting, Unit
-from leadersim._addons.check.readers.documents import ConfigDocument, ConfigEntry, printable
+from leadersim._addons.check.election import FileFinding, FileSetting, Location, Unit
+from leadersim._addons.check.readers.documents import ConfigDocument, ConfigEntry, ConfigNode, printable
 from leadersim._addons.check.readers.draft import Draft, value_of
 from protocols.products.hashicorp.consul import parameters as lock
-from protocols.products.hashicorp.servers import CONSUL, NOMAD, VAULT
+from protocols.products.hashicorp.servers import CONSUL, NOMAD, OLDEST_RELEASES, VAULT
 from sim.trace.wording import join_words
 from sim.untrusted.files import entries
 
@@ -78,6 +79,7 @@ _SETTINGS = [
     *[(name,) for name in ("raft_multiplier", "performance_multiplier", "session_ttl", "lock_wait_time")],
 ]
 """The election settings that a file can add to those of another, including misplaced ones."""
+_IMAGE = re.compile(r"(?:^|/)(consul|nomad|vault)(?:-enterprise)?:v?(\d{1,4}(?:\.\d{1,4}){1,2})")
 _SUFFIXES = (".hcl", ".json")
 _KEPT_BY_NOMAD = ("enabled", "bootstrap_expect", "leave_on_terminate", "min_quorum")
 """The settings for which `Config.Merge` takes false or 0 as unset, so that a later file cannot undo them."""
@@ -101,6 +103,29 @@ def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
         if draft.variant == "vault":
             _take_from_consul(draft, drafts)
         yield draft
+
+
+def read_old_image(document: ConfigDocument, image: ConfigNode) -> Draft | None:
+    """Return a refused election if an image, such as `hashicorp/consul:1.7.3`, is older than the model."""
+    found = _IMAGE.search(image.text[:300])
+    if not found:
+        return None
+    system, tag = found.groups()
+    release = [int(number) for number in tag.split(".")]
+    oldest = [int(number) for number in OLDEST_RELEASES[system.title()].split(".")]
+    if release >= oldest[: len(release)]:  # a tag such as 1.13 stands for its last patch
+        return None
+    draft = Draft.of(system, document, at=image.location)
+    return _refuse_old_release(draft, f"this image is {system.title()} {tag}", image.location)
+
+
+def _refuse_old_release(draft: Draft, evidence: str, at: Location) -> Draft:
+    product = draft.system.title()
+    reason = (
+        f"{evidence}, and the model covers only {product} {OLDEST_RELEASES[product]} and later. An older "
+        "release can also lose its leader when a follower restarts"
+    )
+    return draft.refuse("unsupported", reason, at)
 
 
 def is_skipped(document: ConfigDocument) -> bool:
@@ -447,6 +472,9 @@ def _read_consul_agent(main: ConfigDocument, documents: list[ConfigDocument]) ->
         )
     expected = _find_last(documents, "bootstrap_expect")
     _count(draft, expected)
+    protocol = _find_last(documents, "raft_protocol")
+    if protocol and protocol.node.count in (1, 2):  # agent/config/builder.go
+        _refuse_old_release(draft, "only Consul before 1.9 accepts this raft_protocol", protocol.location)
     alone = _find_last(documents, "bootstrap")
     expects_others = expected and (expected.node.count or 0) > 1
     if alone and value_of(alone, "flag") and expects_others:  # agent/config/builder.go

@@ -44,6 +44,7 @@ _FIELDS = {
 _ASSUMED_ON = "leader election is assumed to be enabled, with the timers that you gave"
 _UNKNOWN_PROGRAM = "the defaults of this program are not known"
 _HTTP2 = FileSetting("DISABLE_HTTP2", 1, "flag", VARIABLE, words=("true", ""))
+_CHECKS_HOLDER = FileSetting("release_checks_holder", 0, "flag", KEYED)
 _ABOUT_ELECTION = re.compile("leaderelect|renewdeadline")
 _LIKE_A_TIMER = re.compile(
     "lease(dur|ttl|time|renew|retry)|renew(dead|dur)|retryperiod"
@@ -155,6 +156,8 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
         reason = "this argument has a typographic dash or quote, so it is no flag; type it again in ASCII"
         draft.refuse("unresolved", reason, word.location)
     _read_http2(draft, container)
+    if program.checks_holder(container.version):
+        draft.settings[_CHECKS_HOLDER.name] = replace(_CHECKS_HOLDER, value=1)
     gates = find_gates(container)
     _read_release_gate(draft, program, gates)
     reason = _explain_unknown_defaults(container, program) or explain_unknown_gate(gates, program)
@@ -265,6 +268,7 @@ def _read_entries(
     draft.variant = program.preset
     draft.only_timer = program.scales_with
     draft.optional["http2"] = _HTTP2
+    draft.optional[_CHECKS_HOLDER.name] = _CHECKS_HOLDER
     # A program parses its own variables, and may fall back to a default if it cannot.
     draft.knows_parser = bool(program.name) and not any(entry.template == VARIABLE for entry in entries)
     if program.name:

@@ -32,6 +32,7 @@ class KnownProgram(Settings):
     has_config_file: bool = False
     release_gate: str = ""
     gates_off: tuple[str, ...] = ()
+    checks_holder_since: str = ""
     versions: tuple[str, str] | None = None
     source: str = ""
 
@@ -45,8 +46,18 @@ class KnownProgram(Settings):
         """Return whether it describes this version. A tag such as `latest` is taken to be a recent one."""
         if version is None or self.versions is None:
             return bool(self.name)
-        oldest, newest = (tuple(map(int, release.split("."))) for release in self.versions)
+        oldest, newest = map(_parse_release, self.versions)
         return oldest <= version <= newest
+
+    def checks_holder(self, version: Version | None) -> bool:
+        """Return whether this version is known to release a Lease only if it still holds it."""
+        if version is None or not self.checks_holder_since:
+            return False
+        return version >= _parse_release(self.checks_holder_since)
+
+
+def _parse_release(release: str) -> tuple[int, ...]:
+    return tuple(map(int, release.split(".")))
 
 
 @cache

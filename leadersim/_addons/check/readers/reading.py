@@ -7,15 +7,13 @@ from leadersim._addons.check.election import ACCEPT, EtcdMetrics, FileFinding, L
 from leadersim._addons.check.readers import etcd, hashicorp, kubernetes, patroni, sentinel, zookeeper
 from leadersim._addons.check.readers.completion import assign_statements, complete, group_members
 from leadersim._addons.check.readers.documents import (
-    Budget,
-    ConfigDocument,
     Unreadable,
     suggest_system,
 )
 from leadersim._addons.check.readers.draft import Draft
 from leadersim._addons.check.readers.files import STDIN, InputFile, read_files
 from leadersim._addons.check.readers.manifests import Manifests
-from leadersim._addons.check.readers.unread import explain_format, find_unread
+from leadersim._addons.check.readers.unread import explain_format, find_old_servers, find_unread
 from leadersim._addons.check.statements import Statement
 from leadersim._addons.check.symptoms import symptoms_in_file
 from sim.errors import UserError
@@ -77,8 +75,7 @@ def read(
         drafts = []
         errors = [error]
     for name in systems:
-        empty = ConfigDocument(name, Location(name), [], Budget(name), path=name)
-        drafts.append(SYSTEMS[name](Draft.of(name, empty)))
+        drafts.append(SYSTEMS[name](Draft.without_file(name)))
     clusters = group_members(drafts)
     assign_statements(clusters, statements, is_strict=not errors)
     findings = []
@@ -109,15 +106,16 @@ def _read_drafts(files: list[InputFile]) -> tuple[list[Draft], list[Unreadable]]
                 others.append(document)
     manifests = Manifests(objects)
     controllers = kubernetes.read(manifests)
-    errors = list(find_unread(manifests, controllers))
-    drafts = list(controllers.values())
+    containers = controllers | find_old_servers(manifests, others)
+    errors = list(find_unread(manifests, containers))
+    drafts = list(containers.values())
     for reader in _READERS:
         drafts += reader(others)
 
     # A file that adds nothing is an error, or the check would seem to cover it.
     used = {draft.document for draft in drafts}
     used.update(document for document in objects + others if document.used)
-    if controllers or errors:  # any object may belong to a workload, as a role or a Service does
+    if containers or errors:  # any object may belong to a workload, as a role or a Service does
         used.update(objects)
     for file in files:
         if file.errors or used.isdisjoint(file.documents):

@@ -3,6 +3,7 @@
 Sources: `sentinel.c` and `config.c` of Redis 7.0. Valkey's files are the same.
 """
 
+import difflib
 import re
 import shlex
 from collections import defaultdict
@@ -19,7 +20,14 @@ from leadersim._addons.check.readers.documents import (
     ConfigNode,
     printable,
 )
-from leadersim._addons.check.readers.draft import NO_MACHINE, Draft, is_placeholder, is_variable, parse_host
+from leadersim._addons.check.readers.draft import (
+    NO_MACHINE,
+    Draft,
+    is_placeholder,
+    is_variable,
+    letters,
+    parse_host,
+)
 from protocols.api import SECOND
 from sim.untrusted.files import entries as list_folder
 
@@ -68,7 +76,14 @@ _ARGUMENT_COUNTS = {
     "monitor": (4,),
     "rename-command": (3,),
 }  # fmt: skip
-"""The options of `sentinelHandleConfiguration`. Of several arguments, the first is the name of a master."""
+"""Options of `sentinelHandleConfiguration`. Of several arguments, the first is the name of a master.
+
+Later releases add others, so an option is not wrong merely because it is missing here.
+"""
+_OF_ELECTION = (
+    "monitor", "quorum", "down-after-milliseconds", "failover-timeout", "parallel-syncs", "myid",
+    "master-reboot-down-after-period", "primary-reboot-down-after-period", "known-replica", "known-sentinel",
+)  # fmt: skip
 _UNRECOGNIZED = 'Sentinel rejects this line ("Unrecognized sentinel configuration statement")'
 _NO_SUCH_MASTER = 'Sentinel rejects this line ("No such master with specified name")'
 _WRONG_COUNT = f"{_UNRECOGNIZED}: it has the wrong number of arguments, and a comment needs a line of its own"
@@ -283,11 +298,27 @@ def _explain_rejection(line: ConfigNode, masters: Container[str] | None) -> str:
     if directive != "sentinel":
         return ""
     if option not in _ARGUMENT_COUNTS:
-        return f"{_UNRECOGNIZED}: a file has no such option; correct or remove it"
+        meant = _find_meant_setting(option, arguments)
+        return meant and f"{_UNRECOGNIZED}: this is not how a file sets {meant}; correct or remove it"
     if len(arguments) not in _ARGUMENT_COUNTS[option]:
         return _WRONG_COUNT
     if masters and len(arguments) > 1 and arguments[0] not in masters:
         return f"{_NO_SUCH_MASTER}; use a name that is monitored"
+    return ""
+
+
+def _find_meant_setting(option: str, arguments: list[str]) -> str:
+    """Return the election setting that an unknown option resembles, or "".
+
+    >>> _find_meant_setting("down-after", []), _find_meant_setting("set", ["main", "quorum", "2"])
+    ('down-after-milliseconds', 'quorum')
+    """
+    written = letters(option)
+    for name in _OF_ELECTION:
+        is_abridged = len(written) >= 4 and written in letters(name)
+        is_close = difflib.SequenceMatcher(None, written, letters(name)).ratio() >= 0.75
+        if is_abridged or is_close or name in arguments:
+            return name
     return ""
 
 

@@ -6,13 +6,16 @@ An image, an operator or an init container makes the configuration of a server o
 import re
 from collections.abc import Collection, Iterator
 
+from leadersim._addons.check.readers import hashicorp, operators
 from leadersim._addons.check.readers.documents import (
+    ConfigDocument,
     ConfigNode,
     Unreadable,
     printable,
     suggest_system,
     write_call,
 )
+from leadersim._addons.check.readers.draft import Draft
 from leadersim._addons.check.readers.files import InputFile
 from leadersim._addons.check.readers.manifests import Container, Manifests, Resource, mentions
 
@@ -49,27 +52,44 @@ _VARIABLES = {
 _ASSIGNMENT = re.compile(r"(export +)?([A-Z][A-Z0-9_]*) *=")
 
 _CHARTS = ("HelmRelease", "HelmChart", "HelmChartConfig", "Application", "ApplicationSet")
-_CLUSTERS = (
-    "ClusterConfiguration", "Etcd", "EtcdCluster", "PerconaPGCluster", "PostgresCluster", "postgresql",
-    "RedisFailover", "RedisSentinel", "SGCluster", "Vault", "VaultService", "ZooKeeper", "Zookeeper",
-    "ZookeeperCluster",
-)  # fmt: skip
-"""The resources from which an operator or an installer creates a cluster."""
 
 
 def explain_installer(resource: Resource) -> str:
     """Return why an object is not read if another program installs what it describes, or else ""."""
     kind = resource.kind
-    node = resource.node
     if kind in _CHARTS:
         return f"this {kind} was not checked; pass what it installs, as `helm template` prints it"
-    is_postgres = (node["apiVersion"].text, kind) == ("postgresql.cnpg.io/v1", "Cluster")
-    has_sentinels = kind.startswith(("Redis", "Valkey")) and node["spec"]["sentinel"]
-    if kind in _CLUSTERS or is_postgres or has_sentinels:
-        return (
-            f"this {printable(kind)} was not checked; leave it out, and pass the files that are made from it"
-        )
+    if (resource.node["apiVersion"].text, kind) == ("postgresql.cnpg.io/v1", "Cluster"):
+        return "this Cluster was not checked, because CloudNativePG's failover has no model; leave it out"
+    if system := operators.find_system(resource):
+        advice = "leave it out, and pass the files that are made from it"
+        command = operators.suggest_command(resource, system)
+        return f"this {printable(kind)} was not checked; {advice}. {command}"
     return ""
+
+
+def find_old_servers(manifests: Manifests, others: list[ConfigDocument]) -> dict[ConfigNode, Draft]:
+    """Return a refused election for each container, also of a Compose file, that is older than its model.
+
+    The usual advice to name the system instead would lead to a pass that says nothing about this release.
+    """
+    containers = [
+        (resource.document, node) for resource in manifests.resources for node in _list_servers(resource)
+    ]
+    for document in others:
+        containers += [(document, service) for service in document.root["services"].keys.values()]
+    drafts = {}
+    for document, container in containers:
+        if draft := hashicorp.read_old_image(document, container["image"]):
+            drafts[container] = draft
+    return drafts
+
+
+def _list_servers(resource: Resource) -> list[ConfigNode]:
+    """Return the containers of an object that may be servers."""
+    if resource.is_job:
+        return []
+    return [container.node for container in resource.read_containers() if not _is_vault_agent(container)]
 
 
 def find_unread(manifests: Manifests, controllers: Collection[ConfigNode]) -> Iterator[Unreadable]:
@@ -79,13 +99,7 @@ def find_unread(manifests: Manifests, controllers: Collection[ConfigNode]) -> It
         if reason := explain_installer(resource):
             yield Unreadable(resource.location, reason)
             continue
-        parts = [
-            container.node
-            for container in resource.read_containers()
-            if not resource.is_job and not _is_vault_agent(container)
-        ]
-        if resource.kind == "ConfigMap":
-            parts = [resource.node]
+        parts = [resource.node] if resource.kind == "ConfigMap" else _list_servers(resource)
         for part in parts:
             system = next((name for name, signs in unseen.items() if mentions(part, signs)), None)
             if system and part not in controllers:

@@ -26,7 +26,7 @@ class Consul(ConsensusSystem):
     member_noun = "server"
     timers = ("raft_multiplier",)
     concerns = (FigureName("survives", "pause"), FigureName("survives", "peer_latency"))
-    releases = "a release with pre-vote"
+    releases = "release 1.20.2 or later"
 
     @property
     def timeout_ns(self) -> int:
@@ -49,7 +49,7 @@ class Consul(ConsensusSystem):
 
     def assumptions(self) -> list[str]:
         """Return which releases are simulated, unless the file shows it."""
-        if "raft_prevote_disabled" in self.values:
+        if "raft_prevote_disabled" in self.values:  # without pre-vote, the protocol's notice names them
             return []
         return [f"{self.releases} (older ones have no pre-vote, and fail over more slowly)"]
 

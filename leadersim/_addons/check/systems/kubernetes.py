@@ -68,6 +68,13 @@ class Kubernetes(LeaseSystem):
             values["duration"] = write_duration(positive_duration(values["duration"]) + SILENCE_NS)
         return values
 
+    def block(self) -> dict[str, Any]:
+        """Return the protocol, which takes `release_checks_holder` only if the Lease is released at all."""
+        block = super().block()
+        if not block.get("release_on_cancel"):
+            block.pop("release_checks_holder", None)
+        return block
+
     @property
     def derived(self) -> tuple[str, ...]:
         """The timers that the program keeps in proportion to `only_timer`."""
