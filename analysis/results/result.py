@@ -8,7 +8,6 @@ from functools import cached_property
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
-from analysis.checks import check_run
 from analysis.measures.columns import (
     AT_LEAST,
     CHECKS,
@@ -173,7 +172,7 @@ class Result(Run, HasVerdict, Displayable):
         return rows
 
     def _judge(self, measured: Metrics, metrics: Iterable[str], tables: Iterable[str]) -> Rows:
-        return rows_of(measured, check_run(measured, self.preconditions, self.expect), metrics, tables)
+        return rows_of(measured, self.preconditions, self.expect, metrics, tables)
 
     def _list_differences(self, saved: Row) -> list[str]:
         """Return in which main results today's rules differ from a `saved` row of `runs` for this trace."""

@@ -4,7 +4,6 @@ from collections.abc import Callable, Iterable
 from dataclasses import replace
 from typing import Any
 
-from analysis.checks import check_run
 from analysis.summary.chunks import Chunk
 from analysis.summary.rows import rows_of
 from analysis.summary.runs import TABLES
@@ -42,6 +41,6 @@ def summary_of(
     chunks = []
     for seed in range(runs):
         one = ten_seconds(*happened(seed), seed=seed, **start)
-        rows = rows_of(one.metrics, check_run(one.metrics, (), expect), SUMMARY_METRICS, TABLES)
+        rows = rows_of(one.metrics, (), expect, SUMMARY_METRICS, TABLES)
         chunks.append(Chunk(rows))
     return Summary("toy", "raft" if varied else name, varied, expect).with_runs(chunks)

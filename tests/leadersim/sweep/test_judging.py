@@ -80,12 +80,15 @@ def test_what_is_kept_of_the_seeds_gives_the_conclusion_of_their_sweep(name, wor
     whole = leadersim.sweep(scenario, seeds=range(1, 31), jobs=1)._summary
     assert summary.conclusion() == whole.conclusion()
     assert summary.not_passed == whole.not_passed
+    assert summary.ok or [step.label for step in summary.list_steps()] == [
+        step.label for step in whole.list_steps()
+    ]
 
 
 def test_a_pass_shows_the_own_seed_and_says_what_it_can_miss():
     result = judge(make_scenario(LEASE, "4s", CRASH, seed=5))
     assert (result.seed, result.status) == (5, "pass")
-    assert "30 runs can miss a problem that occurs 12% of the time." in " ".join(str(result).split())
+    assert "30 runs can miss a problem that affects under 12% of all runs." in " ".join(str(result).split())
 
 
 def test_the_run_that_is_shown_has_the_problem_that_the_verdict_names():
@@ -121,6 +124,12 @@ def test_a_percentile_gets_seeds_until_enough_of_them_have_a_value(monkeypatch):
     assert 13 <= len(seeds_of(result)) <= 30
 
 
+def test_a_failed_percentile_leads_to_a_slow_run(monkeypatch):
+    monkeypatch.setattr(judging, "EVENTS", 1)
+    result = judge(make_scenario(LEASE, "4s", CRASH, expect={"failover_time.p50": "< 1s"}))
+    assert [step.label for step in result._summary.list_steps()] == ["why"]
+
+
 def test_a_required_problem_is_one_run():
     assert seeds_of(judge(UNLUCKY, expect='{split_brain_incidents: ">= 1"}')) == [1]
 
@@ -132,6 +141,25 @@ def test_a_further_seed_that_only_misses_a_precondition_does_not_count():
     assert result.status == "pass"
     assert seeds_of(result) == [seed for seed in hits if seed < hits[0] + 30]
     assert judge(scenario, seed=find_lucky_seed()).status == "inconclusive"
+
+
+def test_the_default_seed_does_not_decide_whether_a_precondition_is_met():
+    for count in range(2):  # seed 1 has one of these counts
+        scenario = UNLUCKY | {"expect": {}, "preconditions": [f"leader_changes == {count}"]}
+        result = judge(scenario)
+        assert (result.status, result.metrics["leader_changes"]) == ("pass", count)
+    assert judge(UNLUCKY, expect={}, preconditions=["leader_changes >= 2"]).status == "inconclusive"
+
+
+def test_a_precondition_does_not_remove_the_bad_runs_from_a_percentile(monkeypatch):
+    monkeypatch.setattr(judging, "EVENTS", 1)
+    assert not judge(UNLUCKY, expect={"downtime.p90": "< 1s"}, preconditions=["leader_changes == 0"])
+
+
+def test_a_report_on_a_folder_counts_the_failures_among_all_seeds(lucky_file, tmp_path):
+    (tmp_path / "other.yaml").write_text(yaml.safe_dump(make_scenario(LEASE, "4s", CRASH)))
+    assert status(["run", ".", "-q", "-o", "saved"]) == 1
+    assert "10/30" in str(leadersim.read("saved"))
 
 
 def test_a_seed_that_misses_a_precondition_and_fails_counts():
