@@ -8,7 +8,7 @@ import pytest
 
 import leadersim
 from protocols.api import SECOND
-from tests.addons.check.support import Run, codes, pod, told, written
+from tests.addons.check.support import Run, codes, list_codes, pod, told, written
 
 SERVER = "server = true\nbootstrap_expect = 3\n"
 SENTINEL = "sentinel monitor main 127.0.0.1 6379 2\n"
@@ -103,7 +103,7 @@ def test_sentinel_rejects_an_unknown_option_only_if_it_resembles_an_election_set
         ),
         (
             "kind: ZookeeperCluster\nspec: {replicas: 3, config: {tickTime: 500, syncLimit: 2}}",
-            "zookeeper --members 3 --set tick_time=500ms --set sync_limit=2",
+            "zookeeper --members 3 --set tick_time=500ms --set init_limit=N --set sync_limit=2",
         ),
         (
             "kind: ClusterConfiguration\netcd: {local: {extraArgs: [{name: election-timeout, value: 2000}]}}",
@@ -134,3 +134,23 @@ def test_cloudnativepg_gets_no_command_because_it_does_not_use_patroni(tmp_path:
 
     assert codes(found) == ["unreadable-file"]
     assert "patroni" not in told(found)
+
+
+def test_a_requirement_on_the_stop_of_a_nomad_server_that_leaves_is_undecided(tmp_path: Path) -> None:
+    path = tmp_path / "a.hcl"
+    path.write_text("leave_on_terminate = true\nserver {\n enabled = true\n bootstrap_expect = 3\n}", "utf-8")
+
+    result = leadersim.check([path], require=["graceful_stop.max < 1min"], detail="findings")
+
+    assert "requirement-undecided" in list_codes(result)
+
+
+@pytest.mark.slow
+def test_a_limit_on_what_a_restart_of_redis_loses_is_beyond_the_model() -> None:
+    """The simulated snapshot is less than a minute old, and a real one can be an hour old."""
+    settings = ["quorum=2", "down_after_milliseconds=5s", "persistence=rdb", "min_replicas_to_write=0"]
+    requirement = "lost_write_period.process_killed < 5min"
+
+    result = leadersim.check(["sentinel"], members=3, replicas=2, settings=settings, require=[requirement])
+
+    assert "requirement-beyond-model" in list_codes(result)

@@ -29,7 +29,6 @@ _DEFAULTS = {
     "zookeeper": zookeeper.take_defaults,
 }
 _SIZES = ("replicas", "size", "clusterSize", "numberOfInstances", "instances", "nodes")
-_UNKNOWN = "N"
 
 
 def find_system(resource: Resource) -> str:
@@ -48,11 +47,13 @@ def suggest_command(resource: Resource, system: str) -> str:
             if letters(entry.name) == letters(key) and (text := _write_value(entry, setting)):
                 values[key] = text
     needed = [key for key in (*draft.sizes, *draft.settings) if key in values or key in draft.missing]
-    call = write_call(system, {key: values.get(key, _UNKNOWN) for key in needed})
+    settings = draft.sizes | draft.settings
+    placeholders = {key: "N" if settings[key].unit == "count" else "TIME" for key in needed}
+    call = write_call(system, {key: values.get(key, placeholders[key]) for key in needed})
 
     advice = f"Or check its values with `{call}`"
     if any(key not in values for key in needed):
-        advice += f", with your number for each {_UNKNOWN}"
+        advice += ", after replacing the words in capitals"
     advice += ". Add any timeout that the operator sets by default"
     if system == "patroni":
         advice += ". The results are then for etcd as the DCS, and may not hold for the Kubernetes API"

@@ -234,4 +234,5 @@ class Patroni(DatabaseSystem):
             "synchronous_mode": ("false", "true", "quorum")[values["synchronous_mode"]],
             "maximum_lag_on_failover": values["maximum_lag_on_failover"],
             "watchdog": has_watchdog,
+            "replication_lag": "1ms",  # only the case `LAGGING` reports what a dead machine loses
         }

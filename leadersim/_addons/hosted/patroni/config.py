@@ -32,6 +32,7 @@ SCOPE = "simulated"
 LEADER_KEY = f"/service/{SCOPE}/leader"
 """The lock of the primary, in Patroni's default namespace."""
 _REQUIRED = ("scope", "restapi.listen", "postgresql.listen", "postgresql.data_dir")
+_BLOCKING_SCRIPTS = ("postgresql.pre_promote", "postgresql.before_stop")
 _SECONDS_MAX = 86_400
 _PRIORITIES = {"nofailover": "failover_priority", "nosync": "sync_priority"}
 _QUOTED = re.compile(r""" *('(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*")""")
@@ -147,6 +148,7 @@ _FILE: Table = {
     "bootstrap": {"dcs": _DYNAMIC, "initdb": _checksums},
     "postgresql": {key: read for key, read in _POSTGRESQL.items() if key != "use_slots"},
     "watchdog": {"mode": _watchdog_mode, "safety_margin": _integer},
+    "blocking_scripts": _flag,  # only a saved scenario has this, in place of the scripts themselves
     "tags": dict.fromkeys(_PRIORITIES, _tag) | dict.fromkeys(_PRIORITIES.values(), _integer),
 }
 
@@ -186,6 +188,8 @@ def read_config(
     tags = _find_effective_tags(used.pop("tags", {}))
     if tags:
         used["tags"] = tags
+    if any(name.endswith(_BLOCKING_SCRIPTS) for name in unused):
+        used["blocking_scripts"] = True
 
     notices = []
     if not is_saved:

@@ -161,6 +161,11 @@ class PatroniParameters:
         return store_section(self.config.written) if self.config else ""
 
     @property
+    def has_blocking_scripts(self) -> bool:
+        """Whether the file names a script for which Patroni would wait, and which is not simulated."""
+        return bool(self.config and self.config.written.get("blocking_scripts"))
+
+    @property
     def timers(self) -> dict[str, int]:
         """The values of `ttl`, `loop_wait` and `retry_timeout` that Patroni uses, in seconds.
 
