@@ -9,6 +9,7 @@ protocol: {name: consul-lock, nodes: 2}
 faults:
   - {at: 5s..35s, partition: [leader, others], for: 80s}
 preconditions: [leader_changes >= 1]
+accept: [later-agents]  # the times are those of Consul 1.7.3
 expect:
   # The successor leads after about 21 s. The holder has no deadline, and waits for its queries to fail.
   # Its child then has another 5 s.

@@ -77,7 +77,7 @@ def test_preset_that_is_unknown_is_refused_with_the_nearest() -> None:
     [
         ("zookeeper", "curator-5.5", "Curator 5.9.0"),
         ("zookeeper", "curtor-4", "Curator 5.9.0"),
-        ("etcd-cluster", "etcd-3.7", "etcd 3.6.18"),
+        ("etcd-cluster", "etcd-3.8", "etcd 3.7.5"),
         ("etcd", "etcd-3.5.0", "etcd 3.5.37"),
         ("kubernetes", "client-go-0.30", "client-go 0.37"),
         ("consul-lock", "vault-1.15", "Consul 1.7.3"),
