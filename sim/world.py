@@ -67,6 +67,10 @@ class ScenarioSettings(Protocol):
         """The planned duration of the run."""
 
     @property
+    def written(self) -> dict[str, Any]:
+        """The keys that the scenario states itself."""
+
+    @property
     def is_fenced(self) -> bool:
         """Whether the store of the workload checks fencing tokens."""
 
