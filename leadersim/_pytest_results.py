@@ -80,8 +80,8 @@ def pytest_runtest_makereport(item: pytest.Item, call: pytest.CallInfo[None]) ->
         shown = next((result for result in failed if hasattr(result, "_answer")), failed[0])
         report.longrepr.addsection("leadersim", _describe(shown))
         crash = report.longrepr.reprcrash  # pytest's summary shows the first line of its message
-        if crash and call.excinfo.errisinstance(AssertionError) and hasattr(shown, "_summarize"):
-            crash.message = f"{defuse(shown._summarize())}\n{crash.message}"
+        if crash and call.excinfo.errisinstance(AssertionError) and hasattr(shown, "_summarize_in_a_line"):
+            crash.message = f"{defuse(shown._summarize_in_a_line())}\n{crash.message}"
 
 
 def pytest_terminal_summary(terminalreporter: pytest.TerminalReporter) -> None:
