@@ -27,7 +27,10 @@ ALL_FAULTS = FAULTS | {
         "{server} hangs for {size}", {"pause": "servers"}, "for", "{server} outage"
     ),
     "patroni_paused": FaultRow("Patroni hangs for {size}", {"pause": "leader", "process": "patroni"}, "for"),
-    "machine_frozen": FaultRow("primary's VM frozen for {size}", {"freeze": "leader"}, "for"),
+    # Stopped clocks are the worse case: neither the watchdog nor Patroni's loop is due when the VM resumes.
+    "machine_frozen": FaultRow(
+        "primary's VM frozen for {size}", {"freeze": "leader", "clocks": "stop"}, "for"
+    ),
 }
 
 
@@ -231,4 +234,5 @@ class Patroni(DatabaseSystem):
             "synchronous_mode": ("false", "true", "quorum")[values["synchronous_mode"]],
             "maximum_lag_on_failover": values["maximum_lag_on_failover"],
             "watchdog": has_watchdog,
+            "replication_lag": "1ms",  # only the case `LAGGING` reports what a dead machine loses
         }
