@@ -10,6 +10,7 @@ from sim.trace.records import (
     BecameLeader,
     BecameServerLeader,
     Campaigned,
+    CandidacyChanged,
     Crashed,
     LeaderKnown,
     LostLeadership,
@@ -19,6 +20,7 @@ from sim.trace.records import (
     Record,
     Resumed,
     RunEnded,
+    RunStarted,
     Started,
     get_start,
 )
@@ -51,6 +53,7 @@ STATES = (
     "crashed",
     "paused",
     "leader, partitioned",
+    "candidate, partitioned",
     "partitioned",
     "candidate",
     "leader",
@@ -78,11 +81,12 @@ class StateSpan:
 def state_spans(records: Sequence[Record]) -> list[StateSpan]:
     """Return the states of every contender and server, node by node, covering the whole run.
 
-    The state "partitioned" means that the node is cut off from the servers that it needs. A candidacy ends
-    when the node hears of a leader. If the protocol never reports that, it ends when any node is elected.
+    The state "partitioned" means that the node is cut off from the servers that it needs. A candidacy begins
+    with the request for pre-votes or votes, and ends when the node gives up or hears of a leader. If the
+    protocol reports neither, it ends when any node is elected.
     """
     reports_leaders = any(type(record) is LeaderKnown for record in records)
-    nodes = _Nodes(nodes_of(records), ClusterState(get_start(records)), reports_leaders)
+    nodes = _Nodes(nodes_of(records), get_start(records), reports_leaders)
     changes = {node: {records[0].at_ns: now} for node, now in nodes.now.items()}  # by their start
     for at_ns, simultaneous in instants(records):
         for node, now in nodes.after(simultaneous):
@@ -96,7 +100,7 @@ def state_spans(records: Sequence[Record]) -> list[StateSpan]:
 
 
 _StateChange = (
-    Started | Crashed | Paused | Resumed | NodeAssessed | Campaigned | LeaderKnown
+    Started | Crashed | Paused | Resumed | NodeAssessed | Campaigned | CandidacyChanged | LeaderKnown
     | BecameLeader | LostLeadership | BecameServerLeader | LostServerLeadership
 )  # fmt: skip
 """The kinds of event that can change the state of the node that they name.
@@ -108,9 +112,10 @@ Events about links are not among them, because `NodeAssessed` tells whether a no
 class _Nodes:
     """The state and term of each node after the events applied so far."""
 
-    def __init__(self, nodes: Sequence[str], cluster: ClusterState, reports_leaders: bool) -> None:
+    def __init__(self, nodes: Sequence[str], start: RunStarted, reports_leaders: bool) -> None:
         self.now: dict[str, tuple[str, int | None]] = dict.fromkeys(nodes, ("not started", None))
-        self._cluster = cluster
+        self._cluster = ClusterState(start)
+        self._contenders = set(start.contenders)
         self._reports_leaders = reports_leaders
         self._candidates: set[str] = set()
         self._crashed: set[str] = set()
@@ -136,12 +141,13 @@ class _Nodes:
         if not isinstance(record, _StateChange):
             return []
         affected = [record.node]
-        if isinstance(record, Campaigned):
+        if isinstance(record, Campaigned) or (isinstance(record, CandidacyChanged) and record.is_candidate):
             self._candidates.add(record.node)
         elif isinstance(record, BecameLeader) and not self._reports_leaders:
-            affected += self._candidates
-            self._candidates.clear()
-        elif isinstance(record, BecameLeader | LeaderKnown | Crashed):
+            rivals = self._candidates & self._contenders
+            affected += rivals
+            self._candidates -= rivals
+        elif isinstance(record, BecameLeader | BecameServerLeader | CandidacyChanged | LeaderKnown | Crashed):
             self._candidates.discard(record.node)
             if isinstance(record, Crashed):
                 self._crashed.add(record.node)
@@ -155,7 +161,9 @@ class _Nodes:
             return "paused"
         leads = node in cluster.leader_terms or node in cluster.service_leaders
         if cluster.nodes[node].is_partitioned:
-            return "leader, partitioned" if leads else "partitioned"
+            if leads:
+                return "leader, partitioned"
+            return "candidate, partitioned" if node in self._candidates else "partitioned"
         if leads:
             return "leader" if node in cluster.leader_terms else "service leader"
         return "candidate" if node in self._candidates else "follower"

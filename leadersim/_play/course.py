@@ -37,6 +37,7 @@ class Lesson:
         watch: What to look at while the run is played.
         notice: Why the answer is right.
         code: The source files that implement the mechanism. The page can show these and no others.
+        fenced_answer: The key of the right choice with fencing switched on, or "" if it is `answer`.
         before: How the first setup differs from the file. By default, it lacks the file's last fault.
         after: How the setup after the action differs from the file.
         protocols: The title and the `protocol:` block of each tab. The file's own has an empty block.
@@ -53,6 +54,7 @@ class Lesson:
     watch: str
     notice: str
     code: list[str]
+    fenced_answer: str = ""
     before: dict[str, Any] | None = None
     after: dict[str, Any] = field(default_factory=dict)
     protocols: dict[str, tuple[str, dict[str, Any]]] = field(default_factory=lambda: {"own": ("", {})})
@@ -67,6 +69,7 @@ class Lesson:
             "prompt": self.prompt,
             "choices": self.choices,
             "answer": self.answer,
+            "fenced_answer": self.fenced_answer,
             "action": self.action,
             "watch": self.watch,
             "notice": self.notice,

@@ -153,6 +153,7 @@
     rejected: It sends the write, and the store rejects it.
     accepted: It sends the write, and the store accepts it.
   answer: accepted
+  fenced_answer: rejected
   action: Pause the leader for 6 s
   watch: Watch another node take the lease, and then watch the old leader resume.
   notice: >-
@@ -186,6 +187,7 @@
     unacknowledged: At most that one update, which was never acknowledged.
     acknowledged: Updates that the new primary has acknowledged.
   answer: acknowledged
+  fenced_answer: nothing
   action: Pause the primary
   watch: Watch the new primary update the rows, and then watch the old primary resume.
   harm: lost-write
@@ -203,6 +205,7 @@
     once: Once, but late.
     twice: Twice.
   answer: twice
+  fenced_answer: once
   action: Pause the scheduler
   watch: Watch what the executor receives from the new leader, and then from the old one.
   harm: duplicate-job
@@ -219,6 +222,7 @@
     overwritten: Another node edits it, and the old holder overwrites those edits.
     discarded: Another node edits it, and the old holder's edit is discarded.
   answer: overwritten
+  fenced_answer: discarded
   action: Pause the holder
   watch: Watch the lock expire, and who writes to the file afterwards.
   harm: critical-sections-overlap
@@ -236,6 +240,7 @@
     reordered: Newer configurations, and then older ones.
     nothing: Nothing until the partition heals.
   answer: reordered
+  fenced_answer: ordered
   action: Partition the publisher
   watch: Watch what reaches c1 and c2, also after the partition has healed.
   harm: configuration-out-of-order
@@ -253,6 +258,7 @@
     limit: Five requests a second, as before.
     double: Up to ten requests a second.
   answer: double
+  fenced_answer: limit
   action: Partition the leader and one client
   watch: Watch who sends requests to the backend once the majority has voted.
   harm: over-the-limit

@@ -26,6 +26,7 @@ from sim.trace.records import (
     AnomalyDetected,
     BecameLeader,
     Campaigned,
+    CandidacyChanged,
     ClockChanged,
     Crashed,
     Exited,
@@ -77,8 +78,8 @@ def leadership_numbers(led: Sequence[Leadership]) -> dict[tuple[str, int], int]:
 def parts(records: Sequence[Record], until_ns: float = inf) -> list[LaneSegment]:
     """Return the segments of all contenders and servers, node by node and in time order from 0.
 
-    A follower belongs to the last leader that it heard of, until it campaigns, leads or crashes. Segments
-    that begin at `until_ns` or later are left out.
+    A follower belongs to the last leader that it heard of, until it campaigns, votes, leads or crashes.
+    Segments that begin at `until_ns` or later are left out.
     """
     places = leadership_numbers(find_leaderships(records))
     heard: dict[str, list[tuple[int, int]]] = {}
@@ -86,7 +87,7 @@ def parts(records: Sequence[Record], until_ns: float = inf) -> list[LaneSegment]
         if type(record) is LeaderKnown and record.leader != record.node:
             place = places.get((record.leader, record.term), NOBODY)
             heard.setdefault(record.node, []).append((record.at_ns, place))
-        elif isinstance(record, (LeaderKnown, Campaigned, Crashed)):
+        elif isinstance(record, (LeaderKnown, Campaigned, CandidacyChanged, Crashed)):
             heard.setdefault(record.node, []).append((record.at_ns, NOBODY))
     segments: list[LaneSegment] = []
     for span in state_spans(records):
@@ -110,6 +111,7 @@ _ROLES: dict[str, tuple[Role, Condition]] = {
     "not started": ("none", "not started"),
     "paused": ("follows", "paused"),
     "partitioned": ("follows", "partitioned"),
+    "candidate, partitioned": ("campaigns", "partitioned"),
     "leader, partitioned": ("leads", "partitioned"),
     "leader": ("leads", ""),
     "service leader": ("serves", ""),

@@ -31,16 +31,11 @@ export function stateOf(recording: Recording, node: string, at: number, showsLog
   const countdown = isRecorded ? countdownAt(recording, node, at) : undefined, left = countdown && timeLeft(recording, countdown, at);
   if (part[0] < drawing.contenders || !hasOneServer(drawing)) state.term = String(known('term') ?? '');
   state.lines = [roleLine(recording, part, rate), countdown ? countdownLine(countdown, left!, state.role === 'leads') : []];
-  if (known('vote') && state.role === 'follows' && condition !== 'paused') {
-    state.lines[0] = known('vote') === node ? ['candidate'] : [`voted for ${known('vote')}`, 'has voted'];
-    state.leadership = -1;
-  }
-  const tally = String(known('tally') ?? '');
-  if (tally && state.role !== 'leads' && state.role !== 'serves' && condition !== 'paused') {
-    // The lanes show no candidates among servers, nor during a pre-vote. If the timer's line no longer fits, its bar remains.
-    state.role = 'campaigns';
-    state.lines.splice(0, 1, ['candidate'], [tally, tally.replace(' of ', '/')]);
-  }
+  // The role is always that of the lanes. Votes only add to it.
+  const vote = known('vote'), tally = String(known('tally') ?? '');
+  if (vote && vote !== node && state.role === 'follows' && state.leadership < 0 && condition !== 'paused') state.lines[0] = [`voted for ${vote}`, 'has voted'];
+  // If the timer's line no longer fits, its bar remains.
+  if (tally && state.role === 'campaigns') state.lines.splice(1, 0, [tally, tally.replace(' of ', '/')]);
   if (showsLog && committed) state.lines.push([`${committed} committed`]);
   if (countdown) state.left = left! / longest(recording, countdown);
   return state;
@@ -52,7 +47,7 @@ const hasOneServer = ({ nodes, contenders }: Drawing) => nodes.length === conten
 function roleLine({ drawing }: Recording, [lane, role, condition, leadership]: Part, rate: number): string[] {
   const isServer = lane >= drawing.contenders, hasServers = drawing.nodes.length > drawing.contenders;
   let name = { leads: 'leader', follows: 'follower', campaigns: 'candidate', serves: 'lead server', none: '' }[role];
-  if (isServer && (role === 'follows' || hasOneServer(drawing))) name = 'server';
+  if (isServer && (role === 'follows' || (role === 'serves' && hasOneServer(drawing)))) name = 'server';
   else if (role === 'follows' && hasServers && leadership < 0) name = 'standby';
   if (condition === 'paused') return [`${name}, paused`, 'paused'];
   let clock = rate < 1 ? 'slow' : 'fast';

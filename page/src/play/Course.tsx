@@ -19,7 +19,7 @@ export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
         <option value={free_play}>Free play</option>
       </select>
       <button aria-label="Next lesson" disabled={name === free_play} onClick={() => visit(names[index + 1])}>›</button>
-      {name !== free_play && <a href={`#scenario=${free_play}`}>Free play</a>}
+      {name !== free_play && <a href={`#scenario=${free_play}`} onClick={(e) => { e.preventDefault(); visit(free_play); }}>Free play</a>}
     </nav>
   );
 }
@@ -34,6 +34,13 @@ function usePrediction(name: string, { choices }: Lesson): [string, (key: string
   return [prediction in choices ? prediction : '', predict];
 }
 
+/** Return whether the student had switched on fencing before the action, in a lesson whose answer that changes. Doing so afterwards leaves the question as it was. */
+function useFencedQuestion({ start, setup, acted }: State, lesson: Lesson): boolean {
+  const item = `fenced ${start.name}`;
+  useLayoutEffect(() => { if (!acted) sessionStorage.setItem(item, String(setup.fenced)); }, [acted, setup.fenced]);
+  return lesson.fenced_answer !== '' && sessionStorage.getItem(item) === 'true';
+}
+
 interface LessonProps {
   state: State;
   lesson: Lesson;
@@ -44,8 +51,9 @@ interface LessonProps {
 }
 
 /** The student predicts, watches, and reads the answer. The steps share one place below the question, as high as the highest, so that the lanes do not shift. */
-export function LessonText({ state: { start, setup, acted }, lesson, watching, reveal }: LessonProps) {
-  const [prediction, predict] = usePrediction(start.name, lesson), steps = useRef<HTMLDivElement>(null);
+export function LessonText({ state, lesson, watching, reveal }: LessonProps) {
+  const { start, setup, acted } = state, isFenced = useFencedQuestion(state, lesson), answer = isFenced ? lesson.fenced_answer : lesson.answer;
+  const [prediction, predict] = usePrediction(start.name, lesson), steps = useRef<HTMLDivElement>(null), wasWatching = useRef(false);
   const next = start.menu[start.menu.findIndex(({ name }) => name === start.name) + 1];
   const isChanged = !start.rows.length && !isSame(setup, lesson.after);
   let step = 'predict';
@@ -54,6 +62,8 @@ export function LessonText({ state: { start, setup, acted }, lesson, watching, r
   // The button that had the focus is now hidden. The next button does not get it, or one key press too many would skip a step.
   useLayoutEffect(() => {
     if (steps.current!.contains(document.activeElement)) steps.current!.querySelector<HTMLElement>(`.${step}`)!.focus({ preventScroll: true });
+    if (step === 'answer' && wasWatching.current) steps.current!.scrollIntoView({ block: 'nearest' });
+    wasWatching.current = watching;
   }, [step]);
   return (
     <section class="lesson" data-step={step}>
@@ -78,12 +88,12 @@ export function LessonText({ state: { start, setup, acted }, lesson, watching, r
           <p class="buttons"><button class="primary" onClick={reveal}>Show the answer</button></p>
         </div>
         <div {...shownIn('answer')}>
-          <h3><span>Answer:</span> {lesson.choices[lesson.answer]}</h3>
-          <p class="notice">{isChanged && <b>Before your own changes: </b>}{lesson.notice}</p>
+          <h3><span>{isFenced ? 'Answer, with fencing tokens:' : 'Answer:'}</span> {lesson.choices[answer]}</h3>
+          <p class="notice">{isChanged && <b>{isFenced ? 'Without fencing tokens: ' : 'Before your own changes: '}</b>}{lesson.notice}</p>
           <p class="buttons">
             <button class="primary" onClick={() => visit(next?.name ?? start.free_play)}>{next ? 'Continue' : 'Go on to free play'}</button>
             <button class="link" onClick={() => { predict(''); restart(); }}>Start over</button>
-            <Feedback prediction={prediction} lesson={lesson} />
+            <Feedback prediction={prediction} answer={answer} lesson={lesson} />
           </p>
         </div>
       </div>
@@ -91,9 +101,9 @@ export function LessonText({ state: { start, setup, acted }, lesson, watching, r
   );
 }
 
-function Feedback({ prediction, lesson }: { prediction: string; lesson: Lesson }) {
+function Feedback({ prediction, answer, lesson }: { prediction: string; answer: string; lesson: Lesson }) {
   if (!prediction) return <small />;
-  if (prediction === lesson.answer) return <small><b class="right">✓ Your prediction was right.</b></small>;
+  if (prediction === answer) return <small><b class="right">✓ Your prediction was right.</b></small>;
   return <small><b class="warning">✗ You predicted:</b> {lesson.choices[prediction]}</small>;
 }
 

@@ -38,7 +38,10 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
   // Clients and stores stay on their side of a partition when it is moved.
   const clients = (fault.who ?? []).filter(isClient);
   const names = [...span.lanes.map((lane) => view.nodes[lane]), ...clients];
-  const description = `${names.join(', ')} ${span.what} from ${formatInstant(span.from, g.timeOfDay)} for ${length.toFixed(1)} s`;
+  // A fault that had to wait for a leader is due earlier than it is drawn.
+  const due = fault.at ?? start, hasWaited = due < start - 0.001;
+  let description = `${names.join(', ')} ${span.what} from ${formatInstant(span.from, g.timeOfDay)} for ${length.toFixed(1)} s`;
+  if (hasWaited) description += `, after waiting for a leader since ${formatInstant(due * 1e6, g.timeOfDay)}`;
   const hasTargets = fault.who !== null, alone = span.lanes.length === 1;
   // A fault keeps its length when it is moved, even if it then outlasts the scenario.
   const moved = (to: number) => ({ at: clamp(to, FIRST, last - SHORTEST) });
@@ -74,8 +77,8 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
   const key = (e: KeyboardEvent) => {
     const by = ({ ArrowLeft: -1, ArrowRight: 1 }[e.key] ?? 0) * (e.ctrlKey ? 0.1 : 1);
     const lane = span.lanes[0] + ({ ArrowUp: -1, ArrowDown: 1 }[e.key] ?? NaN);
-    if (by) change(fault, e.shiftKey && fault.for !== null ? ended(length + by) : moved(start + by));
-    else if (lane >= 0 && lane < view.contenders && alone && hasTargets) change(fault, { at: start, who: pick([view.nodes[lane], ...clients]) });
+    if (by) change(fault, e.shiftKey && fault.for !== null ? { ...ended(length + by), at: due } : moved(due + by));
+    else if (lane >= 0 && lane < view.contenders && alone && hasTargets) change(fault, { at: due, who: pick([view.nodes[lane], ...clients]) });
     else if (e.key === 'Delete' || e.key === 'Backspace') remove(fault);
     else return;
     e.preventDefault();
@@ -84,11 +87,13 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
 
   return (
     <g class={`fault ${selected ? 'selected' : ''} ${span.missed ? 'missed' : ''}`}>
-      <g role="slider" tabindex={0} aria-label={description} aria-valuetext={description} aria-valuenow={start} aria-valuemin={0} aria-valuemax={end}
+      {/* Browsers ignore `touch-action` within an SVG, so only the handler keeps a finger from scrolling the page. */}
+      <g role="slider" onTouchStart={(e) => e.preventDefault()} tabindex={0} aria-label={description} aria-valuetext={description} aria-valuenow={start} aria-valuemin={0} aria-valuemax={end}
         onKeyDown={key} onFocus={() => now().selected !== fault && set({ selected: fault })}>
         <title>{description}</title>
-        {frames(g, all, span).map(({ x, w, y, h, label, labelY }) => (
-          <g key={y}>
+        {frames(g, all, span).map(({ x, w, y, h, label, labelY }, i) => (
+          <g key={i}>
+            {hasWaited && <path class="wait" d={`M${g.x(due * 1e6)} ${y + h - 9}v8m0 -4H${x}`} />}
             <rect class="frame" x={x} width={w} y={y} height={h} rx={Math.min(8, w / 2)} onPointerDown={drag('body')} />
             {label && <text x={x + 9} y={labelY}>{label}</text>}
             {(fault.for === null ? [] : ['start', 'end'] as const).map((side) => {
@@ -99,7 +104,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
         ))}
       </g>
       {selected && fault.kind === 'partition' && hasTargets && g.rows.map((row, lane) => row.kind === 'node' && !span.lanes.includes(lane) && (
-        <AddToPartition key={row.name} g={g} all={all} span={span} lane={lane} activate={() => change(fault, { at: start, who: pick([...names, row.name]) })} />
+        <AddToPartition key={row.name} g={g} all={all} span={span} lane={lane} activate={() => change(fault, { at: due, who: pick([...names, row.name]) })} />
       ))}
       {selected && span.lanes.map((lane) => {
         const cx = g.x(span.to) - 12, cy = g.rows[lane].y + 11;

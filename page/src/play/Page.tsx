@@ -14,7 +14,7 @@ import { isSame } from './address';
 import { editor } from './editor';
 import { ask } from './engine';
 import { type Answer, type Outcome, type RunView, TOOLS, tabsOf, tone } from './setup';
-import { type State, addValid, change, inTurn, link, loadAnimation, newFault, notify, now, open, openExcerpt, set, trySeeds, undo } from './state';
+import { type State, addValid, change, inTurn, lastStep, link, loadAnimation, newFault, notify, now, open, openExcerpt, set, trySeeds, undo } from './state';
 
 export function Page({ state }: { state: State }) {
   const { start, setup, view, of, error } = state, { lesson } = start;
@@ -46,7 +46,7 @@ function Run({ state }: { state: State }) {
         {Object.keys(TOOLS).filter((kind) => TOOLS[kind].icon).map((kind) => <Tool key={kind} kind={kind} stage={() => stage.current!.querySelector('svg')!} />)}
         {(!lesson || lesson.offers_fencing) && setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
       </div>
-      <Timeouts offered={start.timeouts[setup.protocol]} setup={setup} />
+      <Timeouts state={state} />
       <Messages state={state} at="timeouts" />
     </>
   );
@@ -70,7 +70,7 @@ function Run({ state }: { state: State }) {
       {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary>{results}</details> : results)}
       {runs && <Seeds runs={runs} seed={setup.seed} />}
       <footer>
-        <button disabled={!state.earlier.length} onClick={() => inTurn('footer', undo)}>Undo</button>
+        <button disabled={lastStep(state) < 0} onClick={() => inTurn('footer', undo)}>Undo</button>
         <button disabled={!!state.error} onClick={() => void trySeeds()}>Try 100 seeds</button>
         <button onClick={() => open(setup.seed + 1)}>Another seed</button>
         <Copy name="Copy YAML" text={() => ask('copy', start.source, now().setup)} />
@@ -98,7 +98,8 @@ function Subject({ state: { start, setup } }: { state: State }) {
 }
 
 /** The protocol selector. Below each name are its main timeout and the outcome of the current faults on that protocol, unless it would give a lesson's answer away. */
-function Protocols({ state: { start, setup, view, of, error, outcomes } }: { state: State }) {
+function Protocols({ state }: { state: State }) {
+  const { start, setup, view, of, error, outcomes } = state;
   const findOutcome = (key: string) => {
     if (key === setup.protocol && error) return { of: setup, outcome: error };
     return key === of.protocol && outcomes[key]?.of !== setup ? { of, outcome: view.outcome } : outcomes[key];
@@ -110,7 +111,7 @@ function Protocols({ state: { start, setup, view, of, error, outcomes } }: { sta
         <label key={key}>
           <input type="radio" name="protocol" checked={key === setup.protocol} onChange={() => change({ protocol: key })} />
           <span class={findOutcome(key)?.of === setup ? '' : 'old'}>
-            {name.replaceAll(' +', '\u00a0+')}<i>{describeTimeout(start.timeouts[key], setup.timeouts[key])}</i>{!start.lesson && <OutcomeLabel of={findOutcome(key)?.outcome} />}
+            {name.replaceAll(' +', '\u00a0+')}<i>{describeTimeout(state, key)}</i>{!start.lesson && <OutcomeLabel of={findOutcome(key)?.outcome} />}
           </span>
         </label>
       ))}

@@ -1,9 +1,7 @@
 // The main timeouts of the selected protocol. Each protocol keeps its own changes.
 import { useLayoutEffect, useRef } from 'preact/hooks';
-import type { Setup, Timeout } from './setup';
-import { change, findValid, inTurn, now } from './state';
-
-type Changed = Record<string, number[]>;
+import type { Timeout } from './setup';
+import { type State, change, inTurn, now } from './state';
 
 /** Return the name of a timeout in words, its unit, and the number of those in a second. */
 function describe({ name, seconds, values }: Timeout) {
@@ -11,56 +9,61 @@ function describe({ name, seconds, values }: Timeout) {
   return { label: name.replace('_milliseconds', '').replaceAll('_', ' '), unit: isShort ? 'ms' : seconds ? 's' : '', scale: isShort ? 1000 : 1 };
 }
 
+/** Return the timeouts of a protocol, as the engine has derived them from those that were entered. */
+function timeoutsOf({ start, setup, view, of }: State, protocol: string): Timeout[] {
+  const entered = setup.timeouts[protocol], derived = view.timeouts[protocol];
+  if (!entered) return start.timeouts[protocol];
+  if (derived && of.timeouts[protocol] === entered) return derived;
+  // The engine has not answered yet, or has refused these values.
+  return (derived ?? start.timeouts[protocol]).map((timeout) => {
+    let values = timeout.values;
+    if (entered[timeout.name]) values = entered[timeout.name];
+    else if (timeout.is_main && entered.timeout) values = [entered.timeout[0], ...values.slice(1)];
+    return { ...timeout, values, in_effect: values };
+  });
+}
+
 /** Return a protocol's most important timeout for its tab, such as "election timeout 150–300 ms". */
-export function describeTimeout([main]: Timeout[], changed: Changed = {}): string {
-  if (!main) return '';
-  const values = changed[main.name] ?? main.values, { label, unit, scale } = describe({ ...main, values });
-  return `${label} ${values.map((value) => +(value * scale).toPrecision(5)).join('–')}\u00a0${unit}`;
+export function describeTimeout(state: State, protocol: string): string {
+  const [first] = timeoutsOf(state, protocol);
+  if (!first) return '';
+  const { label, unit, scale } = describe({ ...first, values: first.in_effect });
+  return `${label} ${first.in_effect.map((value) => +(value * scale).toPrecision(5)).join('–')}\u00a0${unit}`;
 }
 
-/** Return the values with one of them replaced. If one end of a range passes the other, that follows in proportion. */
-function replace(values: number[], end: number, value: number): number[] {
-  const replaced = values.map((old, i) => (i === end ? value : old));
-  const isCrossed = replaced[0] > replaced.at(-1)!;
-  return isCrossed ? values.map((old, i) => (i === end ? value : +(old * value / values[end]).toPrecision(3))) : replaced;
+/** Set a timeout, or one end of its range. The main one is sent as `timeout`, from which the engine derives those that were not entered. */
+function edit(protocol: string, { name, is_main, values: [original] }: Timeout, end: number, value: number) {
+  const { [protocol]: before, ...others } = now().setup.timeouts, entered = { ...before };
+  const values = timeoutsOf(now(), protocol).find((timeout) => timeout.name === name)!.values.map((old, i) => (i === end ? value : old));
+  entered[name] = values;
+  if (is_main && end === 0) {
+    const keepsEnteredMaximum = before?.[name] !== undefined && value < values[1];
+    if (!keepsEnteredMaximum) delete entered[name];
+    if (value === original) delete entered.timeout;
+    else entered.timeout = [value];
+  }
+  change({ timeouts: Object.keys(entered).length ? { ...others, [protocol]: entered } : others });
 }
 
-/** Set a timeout, or one end of its range. If the main timeout no longer suits the others, they are scaled with it, as `timeout:` does in a file. */
-async function edit(protocol: string, offered: Timeout[], edited: Timeout, end: number, value: number) {
-  const { timeouts } = now().setup, read = ({ name, values }: Timeout) => timeouts[protocol]?.[name] ?? values;
-  const withFactor = (factor: number) => {
-    const changed: Changed = {};
-    for (const timeout of offered) {
-      let values = read(timeout);
-      if (timeout === edited) values = replace(values, end, value);
-      else if (timeout.seconds && factor !== 1) values = values.map((old) => +(old * factor).toPrecision(3));
-      if (values.join() !== timeout.values.join()) changed[timeout.name] = values;
-    }
-    return { timeouts: { ...timeouts, [protocol]: changed } };
-  };
-  const scaled = edited === offered[0] ? await findValid([withFactor(1), withFactor(value / read(edited)[end])]) : undefined;
-  change(scaled ?? withFactor(1));
-}
-
-export function Timeouts({ offered, setup }: { offered: Timeout[]; setup: Setup }) {
-  const { [setup.protocol]: changed = {}, ...others } = setup.timeouts;
+export function Timeouts({ state }: { state: State }) {
+  const { protocol, timeouts: { [protocol]: entered = {}, ...others } } = state.setup, current = timeoutsOf(state, protocol);
   return (
     <div class="timeouts" role="group" aria-label="Timeouts">
-      {offered.map((timeout) => {
-        const { name, doc } = timeout, values = changed[name] ?? timeout.values, { label, unit, scale } = describe(timeout);
+      {state.start.timeouts[protocol].map((timeout) => {
+        const { name, doc } = timeout, { values } = current.find((each) => each.name === name) ?? timeout, { label, unit, scale } = describe(timeout);
         return (
-          <span key={setup.protocol + name} title={doc} class={name in changed ? 'changed' : ''}>
+          <span key={protocol + name} title={doc} class={name in entered || (timeout.is_main && 'timeout' in entered) ? 'changed' : ''}>
             <span>{label}</span>
             {values.map((value, end) => <>
               {end > 0 && 'to'}
               <NumberInput value={+(value * scale).toPrecision(5)} label={[label, values.length > 1 && (end ? 'maximum' : 'minimum'), unit && `in ${unit}`].filter(Boolean).join(' ')}
-                enter={(entered) => inTurn('timeouts', () => edit(setup.protocol, offered, timeout, end, +(entered / scale).toPrecision(9)))} />
+                enter={(number) => inTurn('timeouts', () => edit(protocol, timeout, end, +(number / scale).toPrecision(9)))} />
             </>)}
             <i>{unit}</i>
           </span>
         );
       })}
-      {Object.keys(changed).length > 0 && <button class="link" onClick={() => inTurn('timeouts', () => change({ timeouts: others }))}>Reset</button>}
+      {Object.keys(entered).length > 0 && <button class="link" onClick={() => inTurn('timeouts', () => change({ timeouts: others }))}>Reset</button>}
     </div>
   );
 }

@@ -1,4 +1,5 @@
 // A button for a kind of fault. Drag it onto a lane, or click it to apply the fault to the leader.
+import { useRef } from 'preact/hooks';
 import { layout } from '../layout';
 import { isSame } from './address';
 import { type RunView, TOOLS } from './setup';
@@ -29,32 +30,30 @@ async function addToLeader(kind: string) {
 
 export function Tool({ kind, stage }: { kind: string; stage: () => SVGElement }) {
   const { label, icon } = TOOLS[kind];
-  const click = () => inTurn('faults', () => addToLeader(kind));
+  const isDragged = useRef(false);
   const grab = (down: PointerEvent) => {
     if (down.button) return;
     const tool = down.currentTarget as HTMLElement;
-    let added = false, moved = false;
+    let added = false;
     tool.setPointerCapture(down.pointerId);
     const move = (e: PointerEvent) => {
-      moved ||= Math.hypot(e.clientX - down.clientX, e.clientY - down.clientY) > 6;
+      isDragged.current ||= Math.hypot(e.clientX - down.clientX, e.clientY - down.clientY) > 6;
       const { view } = now(), box = stage().getBoundingClientRect(), g = layout(view, box.width);
       const lane = g.lane(e.clientY - box.top), length = usualLength(kind, view);
-      if (!moved || lane < 0) return;
+      if (!isDragged.current || lane < 0) return;
       const at = Math.min(deadline(view) - length, Math.max(0.3, g.at(e.clientX - box.left) / 1e6 - length / 4)), who = [view.nodes[lane]];
       if (added) editSelected({ at, who: pick(who) });
       else add(newFault(kind, at, length, who));
       added = true;
     };
     tool.addEventListener('pointermove', move);
-    const up = (e: PointerEvent) => {
+    tool.addEventListener('lostpointercapture', () => {
       tool.removeEventListener('pointermove', move);
-      if (!moved && e.type === 'pointerup') click();
-    };
-    tool.addEventListener('pointerup', up, { once: true });
-    tool.addEventListener('pointercancel', up, { once: true });
+      setTimeout(() => { isDragged.current = false; }); // after the click with which a mouse ends its drag
+    }, { once: true });
   };
   return (
-    <button class="tool" onPointerDown={grab} onKeyDown={(e) => { if (e.key === 'Enter' || e.key === ' ') { e.preventDefault(); click(); } }}>
+    <button class="tool" onPointerDown={grab} onClick={() => isDragged.current || inTurn('faults', () => addToLeader(kind))}>
       <svg width="16" height="16" aria-hidden="true"><path d={icon} /></svg>{label}
     </button>
   );

@@ -49,7 +49,8 @@ export function fromAddress(address: string, start: Start): Setup {
     } else if (key === 'row') {
       check(row, 'this scenario has no such row');
     } else if (Object.hasOwn(start.timeouts, protocol)) {
-      const count = start.timeouts[protocol].find((timeout) => timeout.name === name)?.values.length, values = value.split(',').map(Number);
+      const offered = start.timeouts[protocol], isMain = name === 'timeout' && offered.some(({ is_main }) => is_main);
+      const count = isMain ? 1 : offered.find((timeout) => timeout.name === name)?.values.length, values = value.split(',').map(Number);
       check(count, 'the page cannot change that setting');
       check(NUMBERS.test(value) && values.length === count, `that setting takes ${count === 1 ? 'one number' : 'two numbers'}`);
       (setup.timeouts[protocol] ??= {})[name] = values;

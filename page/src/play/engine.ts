@@ -7,10 +7,15 @@ type Ask = (call: string, text: string) => Promise<string>;
 const { worker } = document.documentElement.dataset;
 const send = worker ? inBrowser(worker) : inProcess();
 
+/** The engine has answered, and rejects the scenario or the setup. */
+export class Refusal extends Error {}
+/** The server has stopped, or does not know this page. */
+export class Unreachable extends Error {}
+
 /** `source` is that of `Start`. If it is empty, the engine reads the file that it serves, or opens the course. */
 export async function ask<Name extends keyof Calls>(call: Name, source: string, ...args: Parameters<Calls[Name]>): Promise<ReturnType<Calls[Name]>> {
   const reply = JSON.parse(await send(call, JSON.stringify([source, ...args])));
-  if (reply?.error) throw Error(reply.error);
+  if (reply?.error) throw new Refusal(reply.error);
   return reply;
 }
 
@@ -27,8 +32,8 @@ export function takeToken(): boolean {
 function inProcess(): Ask {
   return async (call, body) => {
     const answer = await fetch(call, { method: 'POST', headers: { 'X-Token': localStorage.getItem('token') ?? '' }, body }).catch(() => null);
-    if (answer?.status === 403) throw Error('The server refused this page. Open the address that leadersim play printed, with its token.');
-    if (!answer?.ok) throw Error('The server has stopped. Restart it with: leadersim play');
+    if (answer?.status === 403) throw new Unreachable('The server refused this page. Open the address that leadersim play printed, with its token.');
+    if (!answer?.ok) throw new Unreachable('The server has stopped. Start it again with the same command, and paste its new address into this tab to keep your changes.');
     return answer.text();
   };
 }

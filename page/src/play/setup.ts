@@ -3,10 +3,11 @@ import type { Animation, CloseUp, Drawing } from '../drawing';
 
 /** A fault, with times in seconds. `of` is its index in the file, or null if it is new. Other null fields keep the file's value. */
 export interface FaultSetup { of: number | null; kind: string; moves: boolean; at: number | null; for: number | null; who: string[] | null }
-/** `timeouts` holds the changed `values` of each protocol's timeouts. `row` names the example that replaces the file of a lesson with a table. */
+/** `timeouts` holds the values that were entered for each protocol, where `timeout` is that of `--set`. `row` names the example that replaces the file of a lesson with a table. */
 export interface Setup { row?: string; protocol: string; seed: number; fenced: boolean | null; faults: FaultSetup[]; timeouts: Record<string, Record<string, number[]>> }
-/** A parameter that the user can change: one number or the two ends of a range, in `seconds` or without a unit. */
-export interface Timeout { name: string; doc: string; seconds: boolean; values: number[] }
+/** A parameter that the user can change: one number or the two ends of a range, in `seconds` or without a unit.
+ * The one that `is_main` is set by `timeout`. A product may clamp or round the `values` to those `in_effect`. */
+export interface Timeout { name: string; doc: string; seconds: boolean; is_main: boolean; values: number[]; in_effect: number[] }
 export interface Start {
   /** The scenario that the page starts from, as a link has it. With a setup, it decides everything that the page shows. */
   source: string;
@@ -20,7 +21,7 @@ export interface Start {
 }
 /** See leadersim/_play/course.py. */
 export interface Lesson {
-  prompt: string; choices: Record<string, string>; answer: string; action: string; watch: string; notice: string;
+  prompt: string; choices: Record<string, string>; answer: string; fenced_answer: string; action: string; watch: string; notice: string;
   code: { path: string; text: string }[]; harm: string; offers_fencing: boolean; before: Setup; after: Setup;
 }
 export type Severity = 'unsafe' | 'error' | 'inconclusive' | 'warning' | 'note' | 'detail';
@@ -30,8 +31,8 @@ export interface Answer {
   figures: [label: string, text: string][];
   findings: { code: string; severity: Severity; text: string }[];
 }
-/** If the scenario `is_changed`, the verdict leaves out its `conditions`. */
-export interface RunView extends Drawing { answer: Answer; outcome: Outcome; is_changed: boolean }
+/** If the scenario `is_changed`, the verdict leaves out its `conditions`. `timeouts` has those of the protocols for which some were entered. */
+export interface RunView extends Drawing { answer: Answer; outcome: Outcome; is_changed: boolean; timeouts: Record<string, Timeout[]> }
 /** The serious findings of a run, the most severe first, and its stale writes, split brain and downtime (in seconds) as numbers and as text. */
 export interface Outcome { findings: { code: string; severity: Severity; title: string }[]; values: number[]; texts: string[] }
 /** The table that compares protocols. Each row has a run to watch, whose `setup` names its example and its protocol. */

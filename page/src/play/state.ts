@@ -2,7 +2,7 @@
 import type { Cue } from '../cluster/Player';
 import type { Animation, CloseUp, Excerpt } from '../drawing';
 import { fromAddress, isSame, toAddress } from './address';
-import { ask, takeToken } from './engine';
+import { Refusal, Unreachable, ask, takeToken } from './engine';
 import { type FaultSetup, type Outcome, type RunView, type Setup, type Start, tabsOf } from './setup';
 
 /** Where a message is shown: beside the controls that caused it. */
@@ -16,6 +16,7 @@ export interface State {
   late: boolean; // `view` is outdated, because the next run is slow or failed
   leaving: boolean; // the address names another scenario, which is being loaded
   error: string; // why the link or the setup cannot be run
+  culprit: 'file' | 'link' | 'server'; // what to repair if no scenario can be opened
   place: Place; // of the control that made the setup
   notice: { place: Place; text: string } | null; // any other message, until the next change
   selected: FaultSetup | null;
@@ -67,17 +68,20 @@ async function reconnect() {
   await followAddress(served !== '' && start?.source !== served);
 }
 
-/** Open another lesson or example. */
+/** Open another lesson or example, as it was left in this tab. */
 export function visit(source: string) {
   writeAddress();
-  location.hash = `scenario=${source}`;
+  location.hash = sessionStorage.getItem(`address ${source}`) ?? `scenario=${source}`;
 }
 
 /** While a setup cannot be run, the address has the one that is still drawn. A reload would otherwise show no controls to repair it with. */
 function writeAddress() {
   clearTimeout(addressTimer);
   const { start, setup, view, of, error, leaving } = state;
-  if (setup && !leaving) history.replaceState({ isServed }, '', '#' + toAddress(start.source, error && view ? of : setup));
+  if (!setup || leaving) return;
+  const address = toAddress(start.source, error && view ? of : setup);
+  history.replaceState({ isServed }, '', '#' + address);
+  if (start.menu.length && view) sessionStorage.setItem(`address ${start.source}`, address);
 }
 
 /** Browsers limit how often the address may change. */
@@ -106,6 +110,12 @@ async function followAddress(rereads: boolean) {
     if (hasMovedOn()) return;
     if (rereads || !source) served = start.source;
     const isEdited = rereads && source !== '' && source !== start.source;
+    if (isEdited) {
+      // The earlier scenario stays in the browser's history, with its changes. A server of the course has no newer version of it.
+      history.replaceState(null, '');
+      if (start.lesson) return followAddress(false);
+      history.pushState(null, '');
+    }
     const setup = fromAddress(isEdited ? '' : address, start), digest = parts.get('digest');
     isServed = rereads || !source || history.state?.isServed === true || (isKnown && isServed);
     promised = digest && !isEdited ? { of: setup, digest } : null;
@@ -113,9 +123,12 @@ async function followAddress(rereads: boolean) {
     set({ earlier: [], leaving: false });
     restore(setup);
     writeAddress();
-    if (isEdited) notify('top', 'The served scenario has changed. This is its new run, without the changes that you made on this page.');
+    if (isEdited) notify('top', 'The served scenario has changed. This is its new run, without the changes that you made on this page. The Back button of your browser returns to them.');
   } catch (error) {
-    if (!hasMovedOn()) set({ start: undefined, setup: undefined, error: (error as Error).message, leaving: false });
+    if (hasMovedOn()) return;
+    let culprit: State['culprit'] = error instanceof Unreachable ? 'server' : 'link';
+    if (error instanceof Refusal && (rereads || !source)) culprit = 'file';
+    set({ start: undefined, setup: undefined, error: (error as Error).message, culprit, leaving: false });
   }
 }
 
@@ -184,10 +197,13 @@ function restore(setup: Setup, place: Place = 'top') {
   show(setup, place);
 }
 
+/** Return the position in `earlier` of the setup that Undo returns to, or -1. Steps that changed nothing do not count. */
+export const lastStep = ({ earlier, setup }: State) => earlier.findLastIndex((other) => toAddress('', other) !== toAddress('', setup));
+
 export function undo() {
-  const setup = state.earlier.at(-1);
+  const step = lastStep(state), setup = state.earlier[step];
   if (!setup) return;
-  set({ earlier: state.earlier.slice(0, -1) });
+  set({ earlier: state.earlier.slice(0, step) });
   restore(setup, 'footer');
 }
 
@@ -196,13 +212,6 @@ let lastAction = Promise.resolve();
 /** Do something after the earlier clicks have taken effect. Some of them first have to ask the engine what is valid. */
 export function inTurn(place: Place, action: () => void | Promise<void>) {
   lastAction = lastAction.then(action).catch((error: Error) => notify(place, error.message));
-}
-
-/** Return the first of some changes that gives a valid setup, if any does. */
-export async function findValid<Part extends Partial<Setup>>(parts: Part[]): Promise<Part | undefined> {
-  const { start, setup } = state, index = await ask('choose', start.source, parts.map((part) => ({ ...setup, ...part })));
-  if (state.start !== start) throw Error('Another scenario was opened before your change took effect.');
-  return index === null ? undefined : parts[index];
 }
 
 /** The targets that the user has picked on the page. Those of a file or a link stay as they are written, also if their fault is moved. */
@@ -243,8 +252,10 @@ export function add(fault: FaultSetup) {
 
 /** Add the first of some faults that the scenario allows. For example, it allows only one partition at a time. */
 export async function addValid(candidates: FaultSetup[]) {
-  const valid = await findValid(candidates.map((fault) => ({ faults: [...state.setup.faults, fault] })));
-  if (valid) add(valid.faults.at(-1)!);
+  const { start, setup } = state;
+  const index = await ask('choose', start.source, candidates.map((fault) => ({ ...setup, faults: [...setup.faults, fault] })));
+  if (state.start !== start) throw Error('Another scenario was opened before your change took effect.');
+  if (index !== null) add(candidates[index]);
   else if (state.error) notify('faults', 'No fault can be added while the setup cannot be run. Undo your last change first.');
   else notify('faults', 'There is no room for this fault. Shorten or remove another one first.');
 }
