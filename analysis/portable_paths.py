@@ -2,15 +2,20 @@
 
 import os
 import re
+import shlex
+import sys
 from collections.abc import Collection, Mapping
+from contextlib import suppress
 from pathlib import Path
 from typing import Any
 
-from sim.shell import path_argument
+from sim.shell import path_argument, quoted
 
 _ABSOLUTE_PATH = re.compile(
-    r"""["']((?:/|[A-Z]:\\)[^"'\n]+)["']|(?<![\w:/.~])((?:/|[A-Z]:\\)[^\s"',;:()]+)"""
+    r"""(["'])((?:/|[A-Z]:\\)(?:(?!\1).)+)\1|(?<![\w:/.~])((?:/|[A-Z]:\\)[^\s"',;:()]+)"""
 )
+_COMMAND = re.compile(r"\bleadersim [a-z]+ ")
+_QUOTATION_MARK = '"' if sys.platform == "win32" else "'"
 
 
 def make_portable(path: str, others: Collection[str] = ()) -> str:
@@ -41,8 +46,8 @@ def hide_folders(text: str) -> str:
     Only those count whose first two folders exist, so that the path of a znode or a key stays as it is.
     """
     paths = []
-    for quoted, bare in _ABSOLUTE_PATH.findall(text):
-        path = quoted or bare
+    for _, in_quotes, bare in _ABSOLUTE_PATH.findall(text):
+        path = in_quotes or bare
         if len(Path(path).parts) > 2 and os.path.exists(Path(*Path(path).parts[:3])):
             paths.append(path)
     return str(replace_paths(text, paths))
@@ -71,3 +76,16 @@ def replace_paths(value: Any, paths: Collection[str]) -> Any:
                 if written in value:
                     value = value.replace(written, make_portable(path, paths))
     return value
+
+
+def replace_paths_in_report(value: Any, paths: Collection[str]) -> Any:
+    """Like `replace_paths`, for a text that may have a quoted command, which must not lose a quotation mark."""
+    if isinstance(value, Mapping):
+        return {key: replace_paths_in_report(part, paths) for key, part in value.items()}
+    if not isinstance(value, str) or not _COMMAND.search(value):
+        return replace_paths(value, paths)
+    with suppress(ValueError):  # the apostrophe of a sentence
+        arguments = shlex.split(value)
+        if _COMMAND.match(value) and quoted(arguments) == value:
+            return quoted(replace_paths(arguments, paths))
+    return replace_paths(value, [path for path in paths if _QUOTATION_MARK not in path])

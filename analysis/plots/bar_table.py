@@ -8,16 +8,15 @@ from collections.abc import Mapping, Sequence
 from functools import partial
 from itertools import chain, groupby
 from operator import attrgetter
-from statistics import fmean
 from typing import NamedTuple
 
 import numpy as np
 from matplotlib.axes import Axes
 from matplotlib.text import Text
 
+from analysis.compare.bars import METRICS_WITH_BARS, measure_bar
 from analysis.compare.cases import NOT_RUN, Cases, describe_only_protocol, tabulate_protocols
 from analysis.compare.table import Quantity, choose_quantities, label_rows, list_footnotes
-from analysis.measures.distribution import Observed
 from analysis.plots.series import choose_colors
 from analysis.plots.sheet import GAP, LINE, MARGIN, ROW, Sheet
 from analysis.plots.style import (
@@ -33,6 +32,7 @@ from analysis.plots.style import (
     truncate,
 )
 from analysis.render import Alarming, Column
+from analysis.render.blocks import Bar
 from analysis.summary.run_findings import ANOMALY_CODES
 from analysis.summary.summary import Summary
 
@@ -43,12 +43,6 @@ _MIDDLE = 0.45
 """The distance from the top of a line of text to the middle of its digits."""
 _MANY_DOTS = 100
 """More dots than this are fainter, and are one image in an SVG or PDF, which would otherwise be huge."""
-_TIMES = {
-    "election_time": "election_time",
-    "split_brain_time.p50": "split_brain_time",
-    "downtime": "downtime",
-}
-"""The keys of the quantities that get bars, and their metrics."""
 _PROBLEMS = ("split_brain_time", "stale_writes", "rejected_writes", *ANOMALY_CODES, "not_recovered")
 
 
@@ -74,7 +68,8 @@ def draw_table(cases: Cases, title: str, warnings: Sequence[str], has_year: bool
     for y in rules:
         sheet.draw_rule(MARGIN, y, FAINT)
 
-    footnotes = map(" ".join, list_footnotes(summaries, has_year))
+    numbers = [quantity.format(row.summary) for row in rows for quantity in quantities]
+    footnotes = map(" ".join, list_footnotes(numbers))
     sheet.finish([*footnotes, *warnings])
     return sheet.figure.axes[0]
 
@@ -82,8 +77,8 @@ def draw_table(cases: Cases, title: str, warnings: Sequence[str], has_year: bool
 def _write_results(sheet: Sheet, top: float, quantities: Sequence[Quantity], rows: Sequence[_Row]) -> None:
     """Write a column for each quantity with its heading above `top`, and draw the bars."""
     bars = {}
-    for key, metric in _TIMES.items():
-        bars[key] = [_measure_bar(metric, row) for row in rows]
+    for key, metric in METRICS_WITH_BARS.items():
+        bars[key] = [measure_bar(metric, row.summary) for row in rows]
     scale_s = max(bar.end_s for bar in chain(*bars.values())) or 1
 
     for shared, alike in groupby(quantities, _get_shared_title):
@@ -96,7 +91,7 @@ def _write_results(sheet: Sheet, top: float, quantities: Sequence[Quantity], row
             cells = [_write_cell(sheet, quantity, row) for row in rows]
             sheet.align([_write_heading(sheet, top, quantity.column), *cells], "right")
             if quantity.key in bars:
-                _draw_bars(sheet, top, bars[quantity.key], scale_s)
+                _draw_bars(sheet, top, rows, bars[quantity.key], scale_s)
         sheet.x = max(sheet.x, after_heading)
         if shared:
             sheet.draw_rule(left, top - 1.25 * LINE, QUIET)
@@ -183,7 +178,7 @@ def _write_cell(sheet: Sheet, quantity: Quantity, row: _Row) -> Text:
     """Write a cell, so that a problem stands out."""
     cell = quantity.format(row.summary)
     text = sheet.write(row.y, cell)
-    metric = _TIMES.get(quantity.key, quantity.key)
+    metric = METRICS_WITH_BARS.get(quantity.key, quantity.key)
     if metric == "verdict":
         is_problem = row.summary.status != "pass"
     elif metric in _PROBLEMS:
@@ -201,57 +196,32 @@ def _write_cell(sheet: Sheet, quantity: Quantity, row: _Row) -> Text:
 # The bars ----------------------------------------------------------------------------------------
 
 
-class _Bar(NamedTuple):
-    """The median or mean of a time, with the times of the single runs."""
-
-    y: float
-    color: str
-    length_s: float
-    hatched_s: float  # this continues the bar
-    end_s: float  # the room that all of it needs
-    runs: Sequence[Observed]
-
-
-def _measure_bar(metric: str, row: _Row) -> _Bar:
-    summary = row.summary
-    is_split_brain = metric == "split_brain_time"
-    times = summary.distribution(metric, affected=is_split_brain)
-    runs = list(times.by_seed.values())
-    length_s, _ = times.percentile("p50") or Observed(0)
-    hatched_s = 0.0
-    if metric == "downtime" and runs:
-        length_s = fmean(run.value for run in runs)
-        # A second leader can hide downtime, so the time in which clients were served in split brain follows.
-        periods = summary.values("period")
-        shares = summary.values("served_in_split_brain")
-        hatched_s = sum(share * periods[seed] for seed, share in shares.items()) / len(runs)
-    end_s, _ = max([Observed(length_s + hatched_s), *runs])
-    return _Bar(row.y + _MIDDLE, ANOMALY if is_split_brain else row.color, length_s, hatched_s, end_s, runs)
-
-
-def _draw_bars(sheet: Sheet, top: float, bars: Sequence[_Bar], scale_s: float) -> None:
+def _draw_bars(sheet: Sheet, top: float, rows: Sequence[_Row], bars: Sequence[Bar], scale_s: float) -> None:
     """Add a column of bars, in which `scale_s` seconds are as long as in any other."""
     shown_s = max(bar.end_s for bar in bars) + 0.02 * scale_s
     ax = sheet.add_axes(top, _LONGEST_BAR * shown_s / scale_s)
     ax.set_xlim(0, shown_s)
-    for bar in filter(attrgetter("runs"), bars):
-        ax.barh(bar.y, bar.length_s, _BAR_HEIGHT, color=tint(bar.color, 0.25))
+    for row, bar in zip(rows, bars, strict=True):
+        if not bar.runs:
+            continue
+        y = row.y + _MIDDLE
+        color = ANOMALY if bar.hue is None else row.color
+        ax.barh(y, bar.length_s, _BAR_HEIGHT, color=tint(color, 0.25))
         if bar.hatched_s:
             ax.barh(
-                bar.y, bar.hatched_s, _BAR_HEIGHT, bar.length_s, label="available, but in split brain",
+                y, bar.hatched_s, _BAR_HEIGHT, bar.length_s, label="available, but in split brain",
                 fill=False, hatch="//////", edgecolor=ANOMALY, linewidth=0.4,
             )  # fmt: skip
-        _draw_runs(ax, bar)
+        _draw_runs(ax, bar, y, darken(color))
 
 
-def _draw_runs(ax: Axes, bar: _Bar) -> None:
+def _draw_runs(ax: Axes, bar: Bar, y: float, color: str) -> None:
     """Draw a dot for each run, and a stroke at the end of the bar."""
-    color = darken(bar.color)
     seconds, censored = np.array(bar.runs).T
     is_bound = censored > 0
     # Multiples of the golden ratio spread the dots evenly over the height of the bar, the same way each time.
     offsets = (0.5 + 0.618034 * np.arange(len(seconds))) % 1 - 0.5
-    ys = bar.y + 0.75 * _BAR_HEIGHT * offsets
+    ys = y + 0.75 * _BAR_HEIGHT * offsets
     is_crowded = len(seconds) > _MANY_DOTS
     plot = partial(ax.plot, color=color, linestyle="", clip_on=False, rasterized=is_crowded)
     alpha = 0.3 if is_crowded else 0.75
@@ -260,4 +230,4 @@ def _draw_runs(ax: Axes, bar: _Bar) -> None:
         label = "a run whose time is only a lower bound"
         plot(seconds[is_bound], ys[is_bound], marker=">", markersize=em(0.5), mfc="none", label=label)
     stroke_color = grey(INK) if is_crowded else color
-    plot(bar.length_s, bar.y, marker="|", markersize=em(_BAR_HEIGHT), mew=1.5, color=stroke_color)
+    plot(bar.length_s, y, marker="|", markersize=em(_BAR_HEIGHT), mew=1.5, color=stroke_color)

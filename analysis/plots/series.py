@@ -46,17 +46,20 @@ def choose_styles(curves: Sequence[Series]) -> list[dict[str, Any]]:
     """Return the colour, the dashes and the marker of each curve. No two get the same.
 
     If the curves differ only in their protocol, their dashes and markers differ too, which helps in print.
+    If there is only one protocol, each curve has its own colour, beginning with that of the protocol.
     """
     protocols = list(dict.fromkeys(curve.protocol for curve in curves))
     variants = list(dict.fromkeys(curve.variant for curve in curves))
     colors = choose_colors(filter(None, protocols)) | {"": grey(INK)}
+    cycle = map(series_color, range(len(matplotlib.rcParams["axes.prop_cycle"])))
+    spare = [color for color in cycle if color not in colors.values()]
     styles = []
     for protocol, variant in curves:
         # A short colour cycle can leave several protocols with one colour.
         rivals = [other for other in protocols if len(variants) == 1 or colors[other] == colors[protocol]]
         number = rivals.index(protocol) * len(variants) + variants.index(variant)
         dashes = DASHES[number % len(DASHES)]
-        styles.append(
-            {"color": colors[protocol], "linestyle": dashes, "marker": MARKERS[number % len(MARKERS)]}
-        )
+        palette = [colors[protocol], *spare] if len(protocols) == 1 else [colors[protocol]]
+        color = palette[number % len(palette)]
+        styles.append({"color": color, "linestyle": dashes, "marker": MARKERS[number % len(MARKERS)]})
     return styles

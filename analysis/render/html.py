@@ -4,7 +4,7 @@ from __future__ import annotations
 
 import re
 from base64 import b64encode
-from collections.abc import Callable, Mapping, Sequence
+from collections.abc import Mapping, Sequence
 from functools import cache
 from html import escape
 from pathlib import Path
@@ -12,6 +12,7 @@ from typing import TYPE_CHECKING, Any
 
 from analysis.measures.metrics import Metrics
 from analysis.measures.state_history import nodes_of
+from analysis.render.bars import Bars
 from analysis.render.blocks import Lanes
 from analysis.render.inline_code import split_code
 from analysis.render.lanes.element import Opened, asset, element
@@ -47,7 +48,7 @@ The text decides on the colours, because some dark themes, such as that of nbcon
 
 def card(answer: Answer) -> str:
     """Return an answer as a fragment of HTML with its own styles, which takes the colours of the page."""
-    body = _body(answer, 3, _in_card)
+    body = _body(answer, 3, is_page=False)
     return f"<style>{_text('answer.css')}</style>\n{body}"
 
 
@@ -55,8 +56,8 @@ def page(answers: Sequence[Answer], appendix: Sequence[Answer] = ()) -> str:
     """Return a whole page. The answers of the `appendix` follow the others, with smaller headings."""
     answers = [answer.make_portable() for answer in answers]
     appendix = [answer.make_portable() for answer in appendix]
-    bodies = [_body(answer, 1, _in_page) for answer in answers]
-    bodies += [_body(answer, 2, _in_page) for answer in appendix]
+    bodies = [_body(answer, 1, is_page=True) for answer in answers]
+    bodies += [_body(answer, 2, is_page=True) for answer in appendix]
     return _template("page.html").render(
         first=answers[0],
         origin="Simulated with leadersim",
@@ -66,11 +67,13 @@ def page(answers: Sequence[Answer], appendix: Sequence[Answer] = ()) -> str:
     )
 
 
-def _body(answer: Answer, level: int, lanes: Callable[[Lanes], str]) -> str:
+def _body(answer: Answer, level: int, is_page: bool) -> str:
     return _template("answer.html").render(
         answer=answer,
         level=level,
-        lanes=lanes,
+        is_page=is_page,
+        lanes=_in_page if is_page else _in_card,
+        measure_bars=Bars,
         plain_picture=plain_picture,
         words=_render_words,
         sentences=_render_sentences,

@@ -148,6 +148,8 @@ def gather(asked: Sequence[Result | MissingRun]) -> Sweep:
     for number, each in ended.items():
         summary = Summary(each.scenario, each.protocol, varied[number], replay=each.command)
         summaries.append(summary.with_runs([Chunk({"runs": list(each.rows)})]))
+        if each.values:
+            scenarios[summaries[-1]] = each.values
     notices = [notice for run in missing for notice in run.notices]
     planned = len(results) + sum(not run.notices for run in missing)
     return Sweep(summaries, planned, scenarios, by_summary, notices=notices)

@@ -91,6 +91,7 @@ class Sweep(HasVerdict, Displayable):
     notices: Sequence[Finding] = ()
     _identity: Mapping[str, Any] = field(default_factory=dict)  # of the plan, if known when the runs began
     _target: float | None = None  # the availability that a year was required to have
+    _is_trusted: bool = True  # whether `rerun` may import the modules that a scenario names
 
     @cached_property
     def _summary(self) -> Summary | Comparison:

@@ -4,6 +4,9 @@ from collections.abc import Callable, Mapping
 from typing import Any
 from zlib import crc32
 
+from sim.shell import find_modules
+from sim.syntax.python_values import leaves
+
 _DEPTH_MAX = 64
 
 
@@ -22,6 +25,13 @@ def read_values(saved: Mapping[str, object]) -> dict[str, object]:
     if level:
         raise ValueError("the scenario is nested too deeply")
     return values
+
+
+def list_modules(values: Mapping[str, object]) -> set[str]:
+    """Return the modules that a scenario names, as in `mine:SPEC`. It imports them only if it is trusted."""
+    blocks = [values.get(key) for key in ("protocol", "workload", "faults")]
+    modules = find_modules(value for value in leaves(blocks) if isinstance(value, str))
+    return {module for module in modules if not module[0].isdigit()}  # which would be a time of day
 
 
 def replace_samples(value: Any, replace: Callable[[Any], object]) -> Any:

@@ -59,10 +59,13 @@ const Callout = ({ g, from, to }: { g: Layout; from: number; to: number }) => (
   <svg class="callout" width={g.width} height="26" viewBox={`0 0 ${g.width} 26`} aria-hidden="true"><path d={`M${g.x(from) - 2} 0H${g.x(to) + 2}L${g.width} 26H0Z`} /></svg>
 );
 
+/** Python sends an integer as text if it is too large for JavaScript. */
+const formatField = (value: unknown) => JSON.stringify(value).replace(/"(-?\d{16,})"/g, '$1');
+
 /** The class and the fields of a message are those of the implementation, which a lesson does not explain. */
 const MessageDetails = ({ message: [source, target, type, label, outcome, , , fields], hidesFields }: { message: Message; hidesFields?: boolean }) => <>
   <b>{source} to {target}: {hidesFields ? label : type}</b>{outcome !== 'delivered' && ` (${outcome})`}{' '}
-  {!hidesFields && Object.entries(fields).map(([name, value]) => `${name} ${JSON.stringify(value)}`).join(' · ')}
+  {!hidesFields && Object.entries(fields).map(([name, value]) => `${name} ${formatField(value)}`).join(' · ')}
 </>;
 
 interface DiagramProps {

@@ -179,8 +179,8 @@ function placeLabels(bands: Band[], boxes: Box[], width: number): (Label | undef
   return labels;
 }
 
-function Name({ g, row }: { g: Layout; row: Pick<Row, 'name' | 'y' | 'mid'> }) {
-  if (g.namesAbove) return <text class="name" x={g.left} y={row.y - 2}>{row.name}</text>;
+function Name({ g, row }: { g: Layout; row: { name: string; mid: number; kind?: Row['kind'] } }) {
+  if (g.namesAbove) return <text class="name" x={g.left} y={row.mid - (row.kind === 'server' ? 7 : 14)}>{row.name}</text>;
   return <text class="name" x={g.left - 9} y={row.mid + 4} text-anchor="end">{row.name}</text>;
 }
 

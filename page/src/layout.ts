@@ -105,9 +105,12 @@ export function layout(drawing: Drawing, width: number): Layout {
   names.forEach((name, i) => {
     const kind = i < drawing.contenders ? 'node' : i < drawing.nodes.length ? 'server' : 'store';
     if (i && kind !== rows[i - 1].kind) y += 6;
-    if (namesAbove) y += HEIGHT.name;
-    const height = kind === 'node' && drawing.contenders >= MANY_NODES ? 26 : HEIGHT[kind];
-    rows.push({ name, kind, y, height, mid: y + (height === HEIGHT.node ? 30 : height / 2) });
+    let height = kind === 'node' && drawing.contenders >= MANY_NODES ? 26 : HEIGHT[kind];
+    // A tall row begins with the labels of its faults. Its name goes below them, next to the lane.
+    const isTall = height === HEIGHT.node;
+    if (namesAbove && isTall) height += HEIGHT.name;
+    else if (namesAbove) y += HEIGHT.name;
+    rows.push({ name, kind, y, height, mid: y + (isTall ? height - 18 : height / 2) });
     y += height;
   });
   /** Add a row. Its label stands after the marks or before them, or on a line of its own if it has room on neither side. */
@@ -121,9 +124,10 @@ export function layout(drawing: Drawing, width: number): Layout {
   };
   const victims = affected.map((victim, i): VictimLane => {
     const store = hasStore && i === 0 ? rows.at(-1) : undefined, cuts = cutsOf(drawing, victim);
-    if (!store) y += 3 + (namesAbove && victim.name ? HEIGHT.name : 0);
+    if (!store) y += 3;
     const laneTop = store?.y ?? y;
     if (cuts.length) y += HEIGHT.label;
+    if (!store && namesAbove && victim.name) y += HEIGHT.name;
     const mid = store?.mid ?? y + HEIGHT.harm / 2;
     const harms = [...harmsOf(drawing, victim)].map(([what, times]) => harmRow(what, times));
     if (!store && !harms.length) y += HEIGHT.harm;

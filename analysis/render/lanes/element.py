@@ -1,6 +1,7 @@
 """The HTML element `<leader-lanes>`, which shows the lanes, the cluster and trace excerpts in a page."""
 
 import json
+import re
 from collections.abc import Mapping
 from functools import cache
 from itertools import islice
@@ -15,6 +16,8 @@ Opened = Literal["", "excerpt", "cluster"]
 
 MAX_VIOLATIONS = 20
 """The maximum number of violations whose messages a page includes."""
+_MAX_SAFE_INTEGER = 2**53 - 1
+_MANY_DIGITS = re.compile(r"[\[,:]-?\d{16}")
 
 
 def element(metrics: Metrics, close_up: Mapping[str, Any], shows: Opened = "") -> str:
@@ -42,8 +45,24 @@ def element(metrics: Metrics, close_up: Mapping[str, Any], shows: Opened = "") -
         "animation": close_up["animation"],
         "shows_cluster": shows == "cluster",
     }
-    text = json.dumps(data, separators=(",", ":"), default=str).replace("<", "\\u003c")
+    text = to_json(data).replace("<", "\\u003c")
     return f'<leader-lanes><script type="application/json">{text}</script></leader-lanes>'
+
+
+def to_json(data: object) -> str:
+    """Return data for a page. An integer that JavaScript would round becomes text.
+
+    >>> to_json({"session": [2**63 + 1, 7]})
+    '{"session":["9223372036854775809",7]}'
+    """
+    text = json.dumps(data, separators=(",", ":"), default=str)
+    if not _MANY_DIGITS.search(text):
+        return text
+    return json.dumps(json.loads(text, parse_int=_read_integer), separators=(",", ":"))
+
+
+def _read_integer(digits: str) -> int | str:
+    return digits if abs(int(digits)) > _MAX_SAFE_INTEGER else int(digits)
 
 
 @cache

@@ -27,6 +27,7 @@ from leadersim._cli.output.console import (
     warn,
     worst,
 )
+from leadersim._cli.output.documents import check_counterexample_out
 from leadersim._cli.output.progress import Line
 from sim.errors import UserError, list_user_places
 from sim.untrusted.files import expand_home
@@ -135,6 +136,8 @@ def fuzz(
     from leadersim.errors import SweepLost
     from sim.shell import find_modules
 
+    for out in outs:
+        check_counterexample_out(out)
     find_modules_here(None if trust else find_modules([protocol]))
     target = fuzz_target(protocol, keep, ignore, lose_state)
     files = Corpus(protocol, keep, corpus, trusted=trust)

@@ -69,12 +69,22 @@ def reading_input(outs: Sequence[Path]) -> Iterator[None]:
             delete(out, to_target=True)
 
 
+def check_counterexample_out(out: Path) -> None:
+    """Raise UserError if the name of a counterexample promises another format than YAML."""
+    if out.suffix.lower() in (*DOCUMENTS, *_EXPORTS, ".htm", ".json"):
+        raise UserError(
+            f"--out {out}: a counterexample is a YAML file, so end its name with .yaml; "
+            "`leadersim run` replays it, and can write a report"
+        )
+
+
 def write_document(
-    out: Path, source: Result | Sweep, is_saved: bool = False, lists_runs: bool = False
+    out: Path, source: Result | Sweep, is_saved: bool = False, lists_runs: bool = False, verbose: bool = False
 ) -> None:
     """Write the report on a result as a page or as Markdown. Of many runs, Markdown has only the screen.
 
-    With `lists_runs`, the screens of the single runs that a sweep was gathered from follow its own.
+    With `lists_runs`, the screens of the single runs that a sweep was gathered from follow its own. With
+    `verbose`, a run has all its events.
     """
     from analysis.report.page import note_saved, of_only_run, report
     from analysis.results.gathering import gather
@@ -82,10 +92,10 @@ def write_document(
 
     if out.suffix.lower() == ".html":
         import_matplotlib()
-        write_text(out, report(source, is_saved))
+        write_text(out, report(source, is_saved, verbose))
         return
     sweep = source if isinstance(source, Sweep) else gather([source])
-    incident = of_only_run(sweep)
+    incident = of_only_run(sweep, verbose=verbose)
     answer = incident or source._answer()
     answers = [note_saved(answer, sweep) if is_saved else answer]
     if lists_runs and incident is None:
@@ -96,14 +106,9 @@ def write_document(
 def write_plot(out: Path, kind: str, source: Any, **options: Any) -> None:
     """Write the plot that has this name in `analysis.plots.KINDS`."""
     import_matplotlib()
-    from analysis.plots import draw, render, render_comparison
-    from analysis.results.sweep import Sweep
+    from analysis.plots import draw, render
 
-    suffix = out.suffix.lower()[1:]
-    if (kind, suffix) == ("comparison", "svg") and isinstance(source, Sweep) and not any(options.values()):
-        picture = render_comparison(source)
-    else:
-        picture = render(partial(draw, kind, source, **options), suffix)
+    picture = render(partial(draw, kind, source, **options), out.suffix.lower()[1:])
     write_atomically(out, lambda file: file.write(picture))
 
 

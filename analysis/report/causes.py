@@ -1,0 +1,43 @@
+"""The table that divides the downtime of each design's year by cause."""
+
+from collections.abc import Sequence
+from textwrap import fill
+
+from analysis.compare.dimensions import dimensions
+from analysis.compare.year.totals import Year
+from analysis.formatting import format_value
+from analysis.render import Block, Column, Paragraph, Section, Table
+from analysis.render.blocks import Bar
+
+
+def describe_causes(years: Sequence[Year]) -> Section:
+    """Return a row for each design, with its total and a bar for each cause of any downtime."""
+    names = dimensions([year.first for year in years])[1:]
+    causes = list(
+        dict.fromkeys(cause for year in years for cause, time_s in year.downtimes.items() if time_s)
+    )
+    columns = [Column(name.name, names_row=True) for name in names]
+    columns += [Column("total", "number"), Column("at most", "number")]
+    first = len(columns)
+    columns += [Column(fill(cause, 12, break_long_words=False), "number") for cause in causes]
+
+    rows = []
+    bars = {}
+    for number, year in enumerate(years):
+        row = [name.text_of[year.first] for name in names]
+        row.append(_format_downtime(year.downtime, year))
+        row.append("unknown" if year.gaps else format_value(year.downtime_high, "seconds"))
+        for column, cause in enumerate(causes, start=first):
+            time_s = year.downtimes.get(cause, 0)
+            row.append(_format_downtime(time_s, year))
+            bars[number, column] = Bar(time_s)
+        rows.append(row)
+    note = "“At most” is the upper 95% confidence limit of the total. It covers the seeds, but not the rates."
+    blocks: list[Block] = [Table(columns, rows, bars=lambda: bars), Paragraph(note, minor=True)]
+    return Section("Downtime by cause", blocks)
+
+
+def _format_downtime(time_s: float, year: Year) -> str:
+    if not time_s:
+        return "-"
+    return ("≥ " if year.gaps else "") + format_value(time_s, "seconds")
