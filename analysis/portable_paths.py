@@ -79,7 +79,7 @@ def replace_paths(value: Any, paths: Collection[str]) -> Any:
 
 
 def replace_paths_in_report(value: Any, paths: Collection[str]) -> Any:
-    """Like `replace_paths`, for a text that may have a quoted command, which must not lose a quotation mark."""
+    """Like `replace_paths`, for a text that may be a command, which must keep its quotation marks."""
     if isinstance(value, Mapping):
         return {key: replace_paths_in_report(part, paths) for key, part in value.items()}
     if not isinstance(value, str) or not _COMMAND.search(value):

@@ -85,7 +85,7 @@ def test_an_invalid_timeout_is_explained_in_view_and_undone(opened: PlayOneTab) 
     page, digest = opened.page, opened.shown()
     minimum = page.get_by_label("election timeout minimum")
     minimum.evaluate("input => input.scrollIntoView({block: 'end'})")
-    minimum.fill("10000")
+    minimum.fill("1000000")
     minimum.press("Enter")
     box = page.get_by_role("alert").bounding_box()
     assert 0 <= box["y"] <= PHONE["height"] - box["height"]

@@ -1,5 +1,6 @@
 """The report in a real browser: headless Chromium, offline."""
 
+import json
 from itertools import combinations
 from pathlib import Path
 from typing import Any
@@ -12,9 +13,9 @@ from analysis.report.incident import IncidentAnalysis
 from analysis.report.page import of_only_run, report
 from analysis.results.combination import combine
 from analysis.results.gathering import gather
-from leadersim import Sweep, compare, run, sweep
+from leadersim import Sweep, compare, read, run, sweep
 from protocols.api import MS
-from sim.trace.records import RunStarted, Violated
+from sim.trace.records import Message, RunStarted, Violated
 from tests.e2e.browsing import Page
 from tests.support.paths import ROOT
 from tests.support.synthetic_summaries import failover, summary_of
@@ -179,22 +180,38 @@ def comparison(tmp_path_factory: pytest.TempPathFactory) -> str:
     return path.as_uri()
 
 
-def test_a_laptop_shows_the_plot_the_verdict_and_one_timeline(browser: Any, comparison: str) -> None:
+def test_a_laptop_shows_the_verdict_one_table_with_bars_and_one_timeline(browser, comparison):
     opened = Page(browser, comparison, viewport={"width": 1280, "height": 800})
     page = opened.page
     page.locator(".lanes > svg").first.wait_for()
-    shown = [page.locator(f"{each}:visible") for each in ("h1", "img", ".conclusion", ".lanes > svg")]
+    shown = [
+        page.locator(f"{each}:visible") for each in ("h1", ".conclusion", "table:has(.bar)", ".lanes > svg")
+    ]
 
     assert [each.count() for each in shown] == [1, 1, 1, 1]
     tops = [each.bounding_box()["y"] for each in shown]
     assert tops == sorted(tops)
-    assert page.locator("th:visible", has_text="downtime").count() == 0  # the plot has the numbers
+    assert page.locator("table", has_text="availability").filter(has_text="zookeeper").count() == 1
     assert opened.find_collisions(".lanes > svg text:visible") == []
     assert opened.complaints == []
 
 
+@pytest.mark.parametrize("width", [390, 800, 1280])
+def test_all_bars_have_one_scale_and_a_dot_for_each_run(browser, comparison, width):
+    page = Page(browser, comparison, viewport={"width": width, "height": 800}).page
+    pixels_per_second = []
+    for cell in page.locator("td:has(.bar rect)").all():
+        number, unit = cell.text_content().split()
+        if unit == "s" and float(number) >= 2:  # so that two digits are within 2.5%
+            pixels_per_second.append(cell.locator("rect").first.bounding_box()["width"] / float(number))
+            assert cell.locator("circle").count() == 3
+
+    assert len(pixels_per_second) > 4
+    assert max(pixels_per_second) / min(pixels_per_second) < 1.06
+
+
 @pytest.mark.parametrize("width", [390, 1280])
-def test_the_whole_difference_is_shown_above_the_verdict(browser: Any, tmp_path: Path, width: int) -> None:
+def test_the_whole_difference_is_shown_below_the_verdict(browser: Any, tmp_path: Path, width: int) -> None:
     main = summary_of(lambda seed: failover(100 * MS), 100)
     pr = summary_of(lambda seed: failover((110 + seed % 9) * MS), 100)
     path = tmp_path / "difference.html"
@@ -204,26 +221,161 @@ def test_the_whole_difference_is_shown_above_the_verdict(browser: Any, tmp_path:
 
     assert page.locator("p:visible", has_text="pr minus main").count() == table.count() == 1
     box = table.bounding_box()
-    assert box["y"] + box["height"] < page.locator(".conclusion").bounding_box()["y"]
+    assert box["y"] > page.locator(".conclusion").bounding_box()["y"]
     assert box["x"] + box["width"] <= width
 
 
-def test_a_phone_shows_a_legible_table_in_place_of_the_plot(browser: Any, comparison: str) -> None:
-    opened = Page(browser, comparison, viewport={"width": 390, "height": 844}, is_mobile=True)
+CUT_OFF = """cells => cells.filter((cell) => {
+  const text = document.createRange();
+  text.selectNodeContents(cell);
+  return text.getBoundingClientRect().right > cell.closest('.wide').getBoundingClientRect().right + 0.5;
+}).map((cell) => cell.textContent)"""
+
+
+@pytest.fixture(scope="module")
+def year(tmp_path_factory):
+    """Return the address of a design review with a target."""
+    incidents = {
+        name: {"occurs": "4/year", "faults": [{"at": "1s", fault: "leader", "for": "2s"}]}
+        for name, fault in (("host-dies", "crash"), ("gc-pause", "pause"))
+    }
+    folder = tmp_path_factory.mktemp("year")
+    (folder / "year.yaml").write_text(
+        json.dumps({"duration": "4s", "protocol": "raft", "incidents": incidents})
+    )
+    vary = {"timeout": ["300ms", "600ms"]}
+    swept = sweep(folder / "year.yaml", seeds=2, vary=vary, require=["availability >= 99%"], jobs=1)
+    (folder / "year.html").write_text(report(swept))
+    return (folder / "year.html").as_uri()
+
+
+@pytest.fixture(scope="module")
+def undecided(tmp_path_factory):
+    """Return the address of `report main pr --require`, with too few seeds to decide."""
+    folder = tmp_path_factory.mktemp("undecided")
+    crash = {"duration": "2s", "protocol": "raft", "faults": [{"at": "1s", "crash": "leader"}]}
+    for name, timeout in (("main", "150ms"), ("pr", "160ms")):
+        sweep(crash, seeds=3, overrides={"timeout": timeout}, jobs=1).save(folder / name)
+    both = read(folder / "main", folder / "pr", require=["election_time <= +5%", "downtime <= +50ms"])
+    (folder / "undecided.html").write_text(report(both))
+    return (folder / "undecided.html").as_uri()
+
+
+@pytest.mark.parametrize("kind", ["comparison", "year", "undecided"])
+def test_a_phone_shows_every_cell_whole_and_under_its_heading(browser, request, kind):
+    address = request.getfixturevalue(kind)
+    opened = Page(browser, address, viewport={"width": 1280, "height": 844})
     page = opened.page
-    page.locator(".lanes > svg").first.wait_for()
-    cells = page.locator("td.number:visible")
+    cells = page.locator("table:has(thead) td:visible")
+    on_a_laptop = cells.all_text_contents()
+    page.set_viewport_size({"width": 390, "height": 844})
+    opened.until(lambda: cells.evaluate_all(CUT_OFF) == [], most_s=10)
 
-    assert page.locator("img:visible").count() == 0
-    assert {"3/3", "0/3"} <= set(cells.all_inner_texts())
+    assert cells.all_text_contents() == on_a_laptop
     assert opened.find_collisions("td.number:visible") == []
-    assert cells.first.evaluate("cell => parseFloat(getComputedStyle(cell).fontSize)") >= 12
-
-    page.get_by_text("The plot", exact=True).click()
-    assert page.locator("img:visible").bounding_box()["width"] > 600  # it scrolls, instead of shrinking
+    number = page.locator(".stacked td.number").first
+    assert number.evaluate("cell => parseFloat(getComputedStyle(cell).fontSize)") >= 12
+    assert number.get_attribute("data-label") in number.evaluate(
+        "td => getComputedStyle(td, '::before').content"
+    )
     page.locator("details").evaluate_all("all => all.forEach((details) => { details.open = true; })")
+    opened.until(lambda: cells.evaluate_all(CUT_OFF) == [], most_s=10)
     assert page.evaluate("document.documentElement.scrollWidth") <= 390
+    assert opened.find_collisions("img:visible") == []
     assert opened.complaints == []
+
+
+def test_a_screen_reader_gets_the_same_table_on_a_phone(browser, comparison):
+    heard = []
+    for width in (390, 1280):
+        opened = Page(browser, comparison, viewport={"width": width, "height": 844})
+        opened.page.locator(".lanes > svg").first.wait_for()
+        nodes = opened.context.new_cdp_session(opened.page).send("Accessibility.getFullAXTree")["nodes"]
+        named = [
+            (node["role"]["value"], node["name"]["value"].strip())
+            for node in nodes
+            if not node["ignored"] and "name" in node
+        ]
+        heard.append(
+            [
+                each
+                for each in named
+                if each in (("cell", "3/3"), ("columnheader", "worst"), ("rowheader", "lease"))
+            ]
+        )
+
+    assert sorted(heard[0]) == sorted(heard[1])
+    assert len(set(heard[0])) == 3
+
+
+def test_without_scripts_the_names_of_the_rows_stay_in_view(browser, comparison):
+    page = Page(browser, comparison, viewport={"width": 390, "height": 844}, java_script_enabled=False).page
+    row = page.locator("tr:has(.bar)").first
+    row.locator("td").last.scroll_into_view_if_needed()
+
+    assert row.locator("td").first.bounding_box()["x"] < row.locator("th").bounding_box()["x"] + 20
+    assert row.locator("th").bounding_box()["x"] >= 0
+
+
+def test_a_printed_review_begins_with_the_verdict_and_the_year_and_has_each_table_once(browser, year):
+    page = Page(browser, year).page
+    preview_print(page)
+    tops = [page.locator(".conclusion").bounding_box()["y"]]
+    for words in ("unsafe", "at most", "election time"):
+        table = page.locator("table:visible", has=page.locator("thead", has_text=words))
+        assert table.count() == 1
+        tops.append(table.bounding_box()["y"])
+
+    assert tops == sorted(tops)
+    assert tops[1] < 500
+
+
+@pytest.mark.parametrize("width", [390, 1000])
+def test_a_name_above_the_lanes_is_nearest_to_its_own(browser, tmp_path, width):
+    names = {"n1": "a", "n2": "zürich-primary-database-node-003-in-the-basement"}
+    scenario = {"duration": "2s", "protocol": {"name": "lease", "nodes": 3, "timeout": "1s"}, "names": names}
+    (tmp_path / "names.html").write_text(report(run(scenario)))
+    page = Report(browser, (tmp_path / "names.html").as_uri(), viewport={"width": width, "height": 800}).page
+
+    def find_middles(selector):
+        boxes = [lane.locator(selector).first.bounding_box() for lane in page.locator(".lane").all()]
+        return [box["y"] + box["height"] / 2 for box in boxes]
+
+    lanes = find_middles("rect")
+    assert [min(lanes, key=lambda lane: abs(lane - name)) for name in find_middles(".name")] == lanes
+    assert len(lanes) == 4
+
+
+def test_a_message_shows_every_digit_of_a_large_number(browser, tmp_path):
+    result = run({"duration": "1s", "warm_up": "0s", "protocol": "raft"}, trace="full")
+    for record in result.details:
+        if type(record) is Message:
+            record.fields["session"] = [2**63 + 1]
+    (tmp_path / "digits.html").write_text(report(result))
+    page = Report(browser, (tmp_path / "digits.html").as_uri()).page
+    page.get_by_label("Show messages").select_option(index=1)
+    page.get_by_role("button", name="vote granted").first.dispatch_event("click")
+
+    assert f"session [{2**63 + 1}]" in page.locator(".details").inner_text()
+
+
+def test_the_lanes_and_the_cluster_both_show_a_candidate_with_pre_votes(browser, tmp_path):
+    """The two survivors of five cannot get a third pre-vote."""
+    faults = [{"at": "1s", "crash": ["n1", "n2", "n3"]}]
+    scenario = {
+        "duration": "3s",
+        "protocol": {"name": "raft", "nodes": 5, "pre_vote": True},
+        "faults": faults,
+    }
+    (tmp_path / "pre.html").write_text(report(run(scenario)))
+    page = Report(browser, (tmp_path / "pre.html").as_uri()).page
+    page.get_by_role("button", name="Watch the cluster").click()
+    page.get_by_role("slider", name="Time").fill("800")
+    cards = page.locator(".node.is-campaigns", has_text="pre-votes").locator(".name").all_text_contents()
+    lanes = page.locator(".lane:has(> g:last-of-type > .campaigns) .name").all_text_contents()
+
+    assert cards
+    assert sorted(cards) == lanes
 
 
 def test_a_long_word_wraps_in_the_tables_of_a_phone(browser: Any, tmp_path: Path) -> None:
@@ -311,7 +463,7 @@ def preview_print(page: Any) -> None:
     page.emulate_media(media="print")
 
 
-def test_a_printed_comparison_has_its_plot_and_one_table(browser: Any, comparison: str) -> None:
+def test_a_printed_comparison_has_one_table_with_its_bars(browser: Any, comparison: str) -> None:
     page = Page(browser, comparison, viewport={"width": 1280, "height": 800}).page
     lanes = page.locator(".lanes > svg").first
     lanes.wait_for()
@@ -319,11 +471,11 @@ def test_a_printed_comparison_has_its_plot_and_one_table(browser: Any, compariso
 
     assert page.locator("table:visible", has_text="median").count() == 1
     assert "--protocol lease" in page.locator("main").inner_text()
-    assert page.locator("img:visible").bounding_box()["width"] <= 680
+    assert page.locator("table:visible:has(.bar)").bounding_box()["width"] <= 680
     assert lanes.evaluate("svg => svg.getScreenCTM().a") == pytest.approx(1, abs=0.05)
 
     page.evaluate("dispatchEvent(new Event('afterprint'))")
-    assert page.locator("details[open] > summary").all_text_contents() == ["The plot"]
+    assert page.locator("details[open] > summary").all_text_contents() == []
 
 
 def test_a_printed_table_keeps_the_columns_of_its_expectations(browser, tmp_path):

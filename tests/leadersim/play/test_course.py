@@ -441,3 +441,23 @@ def test_the_seed_that_the_guide_names_has_a_split_vote() -> None:
 
     assert [each.term for each in facts.of(Campaigned) if each.term > 1] == [2, 2, 3]
     assert [each.term for each in facts.leaderships] == [1, 3]
+
+
+def test_an_answer_with_fencing_is_what_the_fenced_run_shows(student: Student) -> None:
+    holds = {
+        "09-pause": fate_of_the_old_write,
+        "11-database-primary": lambda fenced: {"nothing": fenced["lost_writes"] == 0},
+        "12-job-scheduler": lambda fenced: {
+            "once": fenced["anomalies.jobs_missed"] + fenced["anomalies.jobs_run_twice"] == 0
+        },
+        "13-distributed-lock": lambda fenced: {
+            "discarded": fenced["rejected_writes"] > fenced["stale_writes"] == 0
+        },
+        "14-configuration": lambda fenced: {"ordered": fenced["anomalies.older_after_newer"] == 0},
+        "15-rate-limiter": lambda fenced: {"limit": fenced["anomalies.admitted_over_limit"] == 0},
+    }
+    answers = {path.stem: lesson.fenced_answer for path, lesson in lessons().items() if lesson.fenced_answer}
+
+    assert answers.keys() == holds.keys()
+    for name, answer in answers.items():
+        assert holds[name](student.metrics(name, fenced=True))[answer], name

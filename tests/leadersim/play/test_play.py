@@ -476,3 +476,14 @@ def test_a_glance_judges_the_conditions_of_the_file(tmp_path: Path, line: str) -
     setup = ground.start()["setup"]
 
     assert ground.glance(setup) == ground.draw(setup)["outcome"]
+
+
+@pytest.mark.parametrize("name", ["free-play", "crashed-leader", "raft-figure-16", "05-etcd-recipe"])
+def test_every_tab_gets_the_main_timeout_that_was_entered(name):
+    ground = Playground.read(find(name)[0])
+    page = ground.start()
+    for key, (main, *_) in page["timeouts"].items():
+        entered_s = 2 * main["values"][0]
+        setup = page["setup"] | {"protocol": key, "timeouts": {key: {"timeout": [entered_s]}}}
+
+        assert ground._list_changed_timeouts(setup)[key][0]["in_effect"][0] == entered_s, key
