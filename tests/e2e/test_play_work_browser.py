@@ -1,4 +1,4 @@
-"""In `leadersim play`, a tab runs what it says, no step loses work, and every kind of input has its effect."""
+"""In `leadersim play`, a tab runs what it says, no step loses work, and every input has its effect."""
 
 from io import BytesIO
 

@@ -87,7 +87,7 @@ def test_a_report_on_a_protocol_of_the_user_names_the_option_that_gives_a_timeli
 def test_a_verbose_page_has_every_event(folder):
     """Each of the 39 crashes is an event."""
     (folder / "long.yaml").write_text(
-        "{duration: 40s, protocol: {name: raft, nodes: 3}, faults: [{at: 1s, every: 1s, crash: n1, for: 100ms}]}"
+        "{duration: 40s, protocol: raft, faults: [{at: 1s, every: 1s, crash: n1, for: 100ms}]}"
     )
     status(["run", "long.yaml", "--seed", "1", "-v", "-o", "x.html", "-o", "x.md"])
 

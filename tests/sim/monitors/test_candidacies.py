@@ -19,7 +19,7 @@ def find_part(segments, node, at_ns):
     [
         (PRE_VOTE, {"crash": "leader"}),
         (PRE_VOTE, {"isolate": "a follower", "for": "1s"}),
-        ({"name": "etcd", "timeout": "2s"}, {"crash": "service_leader"}),
+        ({"name": "etcd", "timeout": "2s"}, {"crash": "service leader"}),
     ],
     ids=["election", "partitioned", "servers"],
 )
