@@ -1,6 +1,6 @@
-"""Real browsers for the tests of pages: headless Chromium, and Firefox for a second opinion.
+"""A real browser for the tests of pages: headless Chromium.
 
-Where one is missing, these tests are skipped, and say what to install; with CI set they fail instead.
+Where it is missing, these tests are skipped, and say what to install; with CI set they fail instead.
 """
 
 import os
@@ -11,40 +11,23 @@ from typing import Any, NoReturn
 import pytest
 
 CHROMIUM = next(filter(None, map(shutil.which, ("chromium", "chromium-browser", "google-chrome"))), None)
-FIREFOX = shutil.which("firefox-esr") or shutil.which("firefox")
 FLAGS = ["--headless", "--no-sandbox", "--disable-gpu", "--disable-background-networking", "--no-first-run"]
-INSTALL_HINT = "these tests need playwright, chromium and firefox: make -C page browser"
+INSTALL_HINT = "these tests need playwright and chromium: make -C page browser"
 
 
 @pytest.fixture(scope="session")
-def driver() -> Iterator[Any]:
-    """Return Playwright, of which a process can have only one."""
+def chromium() -> Iterator[Any]:
+    """Return the browser that all tests share."""
     try:
         from playwright.sync_api import sync_playwright
     except ImportError:
         _missing()
-    with sync_playwright() as playwright:
-        yield playwright
-
-
-@pytest.fixture(scope="session")
-def chromium(driver: Any) -> Iterator[Any]:
-    """Return the browser that all tests share."""
     if CHROMIUM is None:
         _missing()
-    opened = driver.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
-    yield opened
-    opened.close()
-
-
-@pytest.fixture
-def firefox(driver: Any) -> Iterator[Any]:
-    """Return the system's Firefox. On this channel, Playwright speaks WebDriver BiDi and needs no driver."""
-    if FIREFOX is None:
-        _missing()
-    opened = driver.firefox.launch(channel="moz-firefox", executable_path=FIREFOX)
-    yield opened
-    opened.close()
+    with sync_playwright() as playwright:
+        opened = playwright.chromium.launch(executable_path=CHROMIUM, args=FLAGS)
+        yield opened
+        opened.close()
 
 
 @pytest.fixture

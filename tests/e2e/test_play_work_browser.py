@@ -44,7 +44,7 @@ def find_faults(opened):
     [
         ("raft", "election timeout minimum", ["4000", "10000"], "10s", "election timeout 10\u201320 s"),
         ("lease", "ttl in s", ["1", "12"], "12s", "ttl 12 s"),
-        ("zookeeper", "session timeout", ["30"], "30s", "session timeout 30 s"),
+        ("zookeeper", "session timeout in s", ["30"], "30s", "session timeout 30 s"),
     ],
 )
 def test_a_main_timeout_gives_the_timers_of_set_timeout(

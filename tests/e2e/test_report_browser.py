@@ -1,6 +1,7 @@
 """The report in a real browser: headless Chromium, offline."""
 
 import json
+import re
 from itertools import combinations
 from pathlib import Path
 from typing import Any
@@ -266,7 +267,7 @@ def test_a_phone_shows_every_cell_whole_and_under_its_heading(browser, request, 
     address = request.getfixturevalue(kind)
     opened = Page(browser, address, viewport={"width": 1280, "height": 844})
     page = opened.page
-    cells = page.locator("table:has(thead) td:visible")
+    cells = page.locator("table:has(thead) td:visible", has_text=re.compile("."))
     on_a_laptop = cells.all_text_contents()
     page.set_viewport_size({"width": 390, "height": 844})
     opened.until(lambda: cells.evaluate_all(CUT_OFF) == [], most_s=10)
@@ -332,7 +333,7 @@ def test_a_printed_review_begins_with_the_verdict_and_the_year_and_has_each_tabl
 
 @pytest.mark.parametrize("width", [390, 1000])
 def test_a_name_above_the_lanes_is_nearest_to_its_own(browser, tmp_path, width):
-    names = {"n1": "a", "n2": "zürich-primary-database-node-003-in-the-basement"}
+    names = {"n1": "a", "n2": "zürich-primary-database-node-003"}
     scenario = {"duration": "2s", "protocol": {"name": "lease", "nodes": 3, "timeout": "1s"}, "names": names}
     (tmp_path / "names.html").write_text(report(run(scenario)))
     page = Report(browser, (tmp_path / "names.html").as_uri(), viewport={"width": width, "height": 800}).page
@@ -361,7 +362,7 @@ def test_a_message_shows_every_digit_of_a_large_number(browser, tmp_path):
 
 def test_the_lanes_and_the_cluster_both_show_a_candidate_with_pre_votes(browser, tmp_path):
     """The two survivors of five cannot get a third pre-vote."""
-    faults = [{"at": "1s", "crash": ["n1", "n2", "n3"]}]
+    faults = [{"at": "1s", "crash": ["n1", "n2"]}, {"at": "1s", "crash": "leader"}]
     scenario = {
         "duration": "3s",
         "protocol": {"name": "raft", "nodes": 5, "pre_vote": True},

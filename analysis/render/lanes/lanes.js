@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of f9db6440b3383b7c2b0ba0608f0577f87e473d3be9c1d66735434e0eda6178ee
+/* built by `make -C page bundles` from sources with a hash of 48a1fb748f8a0f1cb93f731937322fe14fe8d81cf72bf168dc48653dfaf2b79a
   With Preact:
   The MIT License (MIT)
   

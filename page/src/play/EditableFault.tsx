@@ -87,8 +87,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
 
   return (
     <g class={`fault ${selected ? 'selected' : ''} ${span.missed ? 'missed' : ''}`}>
-      {/* Browsers ignore `touch-action` within an SVG, so only the handler keeps a finger from scrolling the page. */}
-      <g role="slider" onTouchStart={(e) => e.preventDefault()} tabindex={0} aria-label={description} aria-valuetext={description} aria-valuenow={start} aria-valuemin={0} aria-valuemax={end}
+      <g role="slider" tabindex={0} aria-label={description} aria-valuetext={description} aria-valuenow={start} aria-valuemin={0} aria-valuemax={end}
         onKeyDown={key} onFocus={() => now().selected !== fault && set({ selected: fault })}>
         <title>{description}</title>
         {frames(g, all, span).map(({ x, w, y, h, label, labelY }, i) => (

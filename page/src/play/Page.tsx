@@ -57,7 +57,7 @@ function Run({ state }: { state: State }) {
       <Messages state={state} at="top" />
       <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || (of !== setup && !state.error)} load={(at) => void loadAnimation(at)}
         cue={state.cue ?? opening} editor={editor} reveal={state.watching ? showAnswer : undefined}>
-        <div ref={stage} class="stage">
+        <div ref={stage} class="stage" onTouchStart={holdPageUnderFault}>
           <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={magnify} onBackground={() => set({ selected: null })}
             overlay={(g) => <>
               {shown.flatMap(({ fault, spans }, i) => spans.map((span, k) => <EditableFault key={`${i} ${k}`} g={g} all={all} span={span} fault={fault} view={view} selected={fault === selected} />))}
@@ -80,6 +80,11 @@ function Run({ state }: { state: State }) {
       <Messages state={state} at="footer" />
     </>
   );
+}
+
+/** A finger on a fault drags it, and must not scroll. Within an SVG, browsers heed neither `touch-action` nor such a handler. */
+function holdPageUnderFault(e: TouchEvent) {
+  if ((e.target as Element).closest('[role=slider]')) e.preventDefault();
 }
 
 /** Open an excerpt, and move the cursor to its start. On a phone it opens below the edge of the screen, so scroll there. */
