@@ -177,6 +177,8 @@ def test_a_finger_drags_a_fault_to_another_lane_as_one_step(browser, server):
     opened = PlayOneTab(browser, server, "seed=1&pause=n1@3:4", **PHONE)
     page = opened.page
     digest = opened.shown()
+    page.locator(".player[data-loaded=true]").wait_for()  # the cluster grows by its clients
+    opened.until(lambda: "…" not in page.locator(".protocols small").all_text_contents())
     frame = find_faults(opened).locator(".frame")
     frame.evaluate("frame => frame.scrollIntoView({ block: 'center' })")
     box = frame.bounding_box()

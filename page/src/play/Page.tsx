@@ -82,7 +82,7 @@ function Run({ state }: { state: State }) {
   );
 }
 
-/** A finger on a fault drags it, and must not scroll. Within an SVG, browsers heed neither `touch-action` nor such a handler. */
+/** A finger on a fault drags it, and must not scroll. Browsers ignore `touch-action` within an SVG. */
 function holdPageUnderFault(e: TouchEvent) {
   if ((e.target as Element).closest('[role=slider]')) e.preventDefault();
 }

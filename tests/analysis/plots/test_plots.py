@@ -1,5 +1,8 @@
 """Plots: what is drawn where, and how an empty result looks."""
 
+from itertools import pairwise
+import pandas as pd
+import leadersim
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from io import BytesIO
@@ -460,3 +463,25 @@ def test_cdf_accepts_a_table_of_runs_without_its_lower_bounds() -> None:
     ax = plots.failover_cdf(runs[["scenario", "protocol", "seed", "election_time"]], "election_time")
 
     assert line(ax)[0][1] == runs["election_time"][0]
+
+
+def test_five_curves_of_one_protocol_have_five_colours_and_a_labelled_axis():
+    """The times span two powers of ten, so the axis is logarithmic."""
+    times = {"a": 0.08, "b": 0.1, "c": 0.2, "d": 0.4, "e": 4}
+    runs = pd.DataFrame({"protocol": "raft", "range": list(times), "election_time": list(times.values())})
+    ax = leadersim.plots.failover_cdf(runs, "election_time", by="range")
+    left, right = ax.get_xlim()
+
+    assert len({line.get_color() for line in ax.get_lines()}) == 5
+    assert [tick for tick in ax.get_xticks() if left <= tick <= right] == pytest.approx([0.1, 0.2, 0.5, 1, 2, 5])
+
+
+def test_times_of_day_do_not_overlap_beside_long_names():
+    fault = {"at": "1s", "pause": "leader", "for": "1s", "description": "a-garbage-collection-of-the-whole-heap"}
+    scenario = {"start": "23:59:50", "duration": "30s", "protocol": {"name": "lease", "timeout": "4s"}}
+    ax = leadersim.plots.lanes(leadersim.run(scenario | {"faults": [fault]}))
+    ax.figure.draw_without_rendering()
+    boxes = [label.get_window_extent() for label in ax.get_xticklabels()]
+
+    assert len(boxes) >= 3
+    assert all(before.x1 < after.x0 for before, after in pairwise(boxes))
