@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 48a1fb748f8a0f1cb93f731937322fe14fe8d81cf72bf168dc48653dfaf2b79a
+/* built by `make -C page bundles` from sources with a hash of b937895455799f5cde65f08c53b82bdb5538aaade48985e21a53550d7acefa66
   With Preact:
   The MIT License (MIT)
   

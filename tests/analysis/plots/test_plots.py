@@ -1,8 +1,5 @@
 """Plots: what is drawn where, and how an empty result looks."""
 
-from itertools import pairwise
-import pandas as pd
-import leadersim
 from collections.abc import Callable, Iterator
 from dataclasses import replace
 from io import BytesIO
@@ -473,11 +470,18 @@ def test_five_curves_of_one_protocol_have_five_colours_and_a_labelled_axis():
     left, right = ax.get_xlim()
 
     assert len({line.get_color() for line in ax.get_lines()}) == 5
-    assert [tick for tick in ax.get_xticks() if left <= tick <= right] == pytest.approx([0.1, 0.2, 0.5, 1, 2, 5])
+    assert [tick for tick in ax.get_xticks() if left <= tick <= right] == pytest.approx(
+        [0.1, 0.2, 0.5, 1, 2, 5]
+    )
 
 
 def test_times_of_day_do_not_overlap_beside_long_names():
-    fault = {"at": "1s", "pause": "leader", "for": "1s", "description": "a-garbage-collection-of-the-whole-heap"}
+    fault = {
+        "at": "1s",
+        "pause": "leader",
+        "for": "1s",
+        "description": "a-garbage-collection-of-the-whole-heap",
+    }
     scenario = {"start": "23:59:50", "duration": "30s", "protocol": {"name": "lease", "timeout": "4s"}}
     ax = leadersim.plots.lanes(leadersim.run(scenario | {"faults": [fault]}))
     ax.figure.draw_without_rendering()
