@@ -39,8 +39,6 @@ def _preset(
     return Preset(name, summary, settings, release, fixed)
 
 
-_COMPILED_IN = ("release_on_cancel",)
-"""What the flags --leader-elect-* of Kubernetes' own components cannot change."""
 _LIBRARY_GO = "openshift/library-go of October 2026"
 _LIBRARY_GO_FILES = "pkg/config/leaderelection and controllercmd/builder.go"
 
@@ -53,13 +51,13 @@ PRESETS = (
     _preset(
         "kube-controller-manager", "kube-controller-manager, which does not release its Lease on SIGTERM",
         "Kubernetes 1.37", "cmd/kube-controller-manager/app and resourcelock.NewFromKubeconfig",
-        (15, 10, 2), "half-renew-deadline", False, _COMPILED_IN,
+        (15, 10, 2), "half-renew-deadline", False,
     ),
     _preset(
         "kube-scheduler",
         "kube-scheduler, which releases its Lease on SIGTERM; for 1.38, set release_checks_holder",
         "Kubernetes 1.37", "cmd/kube-scheduler/app/options and resourcelock.NewFromKubeconfig",
-        (15, 10, 2), "half-renew-deadline", True, _COMPILED_IN,
+        (15, 10, 2), "half-renew-deadline", True, fixed=("release_on_cancel",),
     ),
     _preset(
         "client-go", "The example program of client-go; the library itself has no defaults",
