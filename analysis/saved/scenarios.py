@@ -4,8 +4,8 @@ from collections.abc import Callable, Mapping
 from typing import Any
 from zlib import crc32
 
+from sim.nesting import leaves
 from sim.shell import find_modules
-from sim.syntax.python_values import leaves
 
 _DEPTH_MAX = 64
 
