@@ -17,6 +17,8 @@ from protocols.api import SECOND
 
 _COUNTS_OF_A_FAST_LEADER = ("anomalies.admitted_over_limit", "anomalies.early_starts")
 _EARLIEST_START = "anomalies.early_start.max"
+_LATENCIES = {"latency.p50": 0.5, "latency.p99": 0.01}
+"""The share of the writes that may be slower than each percentile."""
 _NEGLIGIBLE_GAIN_S = 0.01
 """By default, a job may start ten times this early, and requests are five times this far apart."""
 
@@ -80,6 +82,15 @@ def find_waiting_majority(metrics: Metrics) -> Iterator[Doubt]:
         yield Doubt(
             {"failover_time": wait_s}, fields={"duration": wait_s}, covered_by=("longest_outage", "downtime")
         )
+
+
+def find_untimed_writes(metrics: Metrics) -> Iterator[Doubt]:
+    """So many writes failed that a percentile of all writes would be among them."""
+    failed = metrics.facts.run.tally.failed_fraction(0) or 0
+    names = [name for name, above in _LATENCIES.items() if failed > above]
+    if names:
+        covering = ("failed_writes", "availability", "downtime", "longest_outage")
+        yield Doubt(without_bound(names), fields={"share": failed}, covered_by=covering)
 
 
 def find_abandoned_handover(metrics: Metrics) -> Iterator[Doubt]:

@@ -50,6 +50,7 @@ DOUBTS: dict[str, Callable[[Metrics], Iterator[Doubt]]] = {
     "spared-by-timing": client_doubts.find_lucky_timing,
     "needs-fast-leader": client_doubts.find_untested_drift,
     "most-clients-waited": client_doubts.find_waiting_majority,
+    "failed-writes-not-timed": client_doubts.find_untimed_writes,
     "fault-outlasts-run": end_doubts.find_unseen_ends,
     "fault-lasts-longer": end_doubts.find_further_harm,
 }

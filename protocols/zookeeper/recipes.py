@@ -355,13 +355,50 @@ class Sequential(Recipe):
         return (yield from self.contender.read("get_children", ROOT, False))
 
     def ahead(self, children: Iterable[str], own: int) -> str:
-        """Return the path with the largest sequence number below `own`, or "" if there is none."""
+        """Choose the znode to wait for. This is called each time that the contender has listed the znodes.
+
+        Args:
+            children: The paths of all contenders' znodes.
+            own: The sequence number of this contender's znode.
+
+        Returns:
+            The path with the largest sequence number below `own`, or "" to lead.
+        """
         return max((path for path in children if self.number(path) < own), key=self.number, default="")
 
     def wait_behind(self, predecessor: str) -> Script:
-        """Wait until the predecessor's znode is deleted, if it still exists."""
-        if (yield from self.contender.read("exists", predecessor, True)) is not None:
-            yield WAIT
+        """Wait until the predecessor's znode is deleted, if it still exists. The caller then lists again.
+
+        Args:
+            predecessor: The path that `ahead` has chosen.
+
+        Yields:
+            What `watch_znode` and `wait_for_event` yield.
+        """
+        if (yield from self.watch_znode(predecessor)):
+            yield from self.wait_for_event()
+
+    def watch_znode(self, path: str) -> Script:
+        """Set a watch on a znode, with ZooKeeper's `exists`.
+
+        Args:
+            path: The path of the znode.
+
+        Yields:
+            The call to ZooKeeper.
+
+        Returns:
+            Whether the znode exists. If it is already gone, no event will report its deletion.
+        """
+        return (yield from self.contender.read("exists", path, True)) is not None
+
+    def wait_for_event(self) -> Script:
+        """Wait until a watch fires, or the state of the connection changes.
+
+        Yields:
+            The wait.
+        """
+        yield WAIT
 
     def confirm(self, own: str) -> Script:
         """Decide whether to lead, now that this contender's znode is the first. This recipe always does.

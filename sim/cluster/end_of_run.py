@@ -11,7 +11,7 @@ from sim.kernel.kernel import LONG_AGO_NS
 from sim.nodes.clock import BILLION
 from sim.trace.cluster_state import ClusterState
 from sim.trace.records import BecameLeader, LostLeadership, ReadyToServe, Record, get_start
-from sim.trace.rules import find_end_of_watch_ns, find_last_fault_change_ns
+from sim.trace.rules import find_end_of_follow_up_ns, find_last_fault_change_ns
 from sim.workloads.client import RetryingClient
 
 if TYPE_CHECKING:
@@ -25,9 +25,9 @@ RECOVERY_TIMERS = 10
 class RunEnd:
     """Ends a run once it has seen what its faults do.
 
-    No fault begins after the `duration`, but the run *watches* the start and the end of every fault for
+    No fault begins after the `duration`, but the start and the end of every fault have a *follow-up* of
     `RunStarted.watch_ns`. It then ends as soon as the cluster is healthy, and at the latest `extension_ns`
-    after the watch. With a lease of 4 s, which has a watch of 8 s:
+    after the follow-up. With a lease of 4 s, which has a follow-up of 8 s:
 
         5 s n1 paused   9 s n2 elected   20 s `duration`   35 s n1 resumes, and writes   43 s end
 
@@ -59,25 +59,25 @@ class RunEnd:
     def extend(self) -> None:
         """At the scenario's duration, decide which faults to wait for."""
         world = self._world
-        watched_ns = find_end_of_watch_ns(world.trace.events)
-        latest_ns = max(watched_ns, 2 * world.scenario.duration_ns) + self._extension_ns
+        followed_up_ns = find_end_of_follow_up_ns(world.trace.events)
+        latest_ns = max(followed_up_ns, 2 * world.scenario.duration_ns) + self._extension_ns
         self._awaited_ns = [end.at_ns for end in self._list_fault_ends() if end.at_ns <= latest_ns]
         self._check(None)
 
     def _check(self, _: object) -> None:
         """End the run if the cluster is healthy or the wait is over. Otherwise check again later."""
         world = self._world
-        watched_ns = find_end_of_watch_ns(world.trace.events, self._awaited_ns)
-        if world.now < watched_ns:
-            world.kernel.call_at(watched_ns, self._check)
+        followed_up_ns = find_end_of_follow_up_ns(world.trace.events, self._awaited_ns)
+        if world.now < followed_up_ns:
+            world.kernel.call_at(followed_up_ns, self._check)
             return
 
         state = self._current_state()
         stalled = [node for node in state.leader_terms if self._is_stalled(node)]
         leaders = state.effective_leaders(stalled)
-        # A lock with short holds may be free at every check. A release after the watch shows that it works.
-        is_healthy = self._released_ns > watched_ns
-        latest_ns = watched_ns + self._extension_ns
+        # A lock with short holds may be free at every check. A later release shows that it works.
+        is_healthy = self._released_ns > followed_up_ns
+        latest_ns = followed_up_ns + self._extension_ns
         if leaders:
             # A client that is cut off stays so, and waiting for it would show nothing new.
             clients = [client for client in state.running_clients if state.reaches_any(client, leaders)]
@@ -85,7 +85,7 @@ class RunEnd:
             is_settled = not state.is_change_due() and not self._may_rival_step_down()
             if overdue:  # even a healthy leader may have nothing to deliver for one interval
                 latest_ns += max(deliveries.interval_ns for deliveries in overdue)
-            elif is_settled and all(self._is_served(client, watched_ns) for client in clients):
+            elif is_settled and all(self._is_served(client, followed_up_ns) for client in clients):
                 is_healthy = True
         if any(state.reaches_resource(write.node) for write in world.list_pending_writes()):
             is_healthy = False
@@ -104,10 +104,10 @@ class RunEnd:
         return [awaited[node] for node in nodes if node in awaited and awaited[node].is_overdue()]
 
     def _may_rival_step_down(self) -> bool:
-        """Return whether there are several leaders, and the watch is not yet over on the clock of one.
+        """Return whether there are several leaders, and the follow-up is not over on the clock of one.
 
         A leader whose clock runs at half speed keeps a lease of 30 s for 60 s. Rivals that have outlasted the
-        watch on their own clocks, as in a partition of Bully, would stay for ever.
+        follow-up on their own clocks, as in a partition of Bully, would stay for ever.
         """
         world = self._world
         leaders = self._state.acting_leaders
@@ -118,7 +118,7 @@ class RunEnd:
         on_slowest_clock_ns = (world.now - changed_ns) * (BILLION + slowest_ppb) // BILLION
         return on_slowest_clock_ns < self._state.start.watch_ns
 
-    def _is_served(self, client: str, watched_ns: int) -> bool:
+    def _is_served(self, client: str, followed_up_ns: int) -> bool:
         """Return whether a client's last outage is over, and no outage that would count is beginning."""
         world = self._world
         process: object = world.nodes[client].process
@@ -135,7 +135,7 @@ class RunEnd:
             return failures.was_mostly_served(changed_ns) and not failures.has_slow_request(world.now)
         # An outage is dated from when its first request was sent. To wait for later requests too would keep a
         # healthy run going for as long as all its requests are a little slow.
-        sent_by_ns = max(watched_ns, self._elected_ns + timeout_ns)
+        sent_by_ns = max(followed_up_ns, self._elected_ns + timeout_ns)
         return not failures.has_slow_request(sent_by_ns)
 
     def _current_state(self) -> ClusterState:

@@ -5,10 +5,10 @@ from collections.abc import Sequence
 from sim.trace.records import FaultEnded, FaultStarted, Record, get_start
 
 
-def find_end_of_watch_ns(records: Sequence[Record], awaited_ns: Sequence[int] = ()) -> int:
+def find_end_of_follow_up_ns(records: Sequence[Record], awaited_ns: Sequence[int] = ()) -> int:
     """Return until when a run lasts at least, and until when the outages and leader changes that begin count.
 
-    That is the scenario's `duration`, or one watch after the last start or end of a fault if that is later.
+    That is the scenario's `duration`, or one follow-up after a fault last began or ended, if that is later.
 
     Args:
         records: The records of the run, or those that it has so far.

@@ -35,7 +35,7 @@ from protocols.zookeeper.tree import DataTree, Outcome, SessionTracker
 from sim.cluster.topology import Topology
 from sim.run import build
 from sim.trace.records import BecameLeader, Violated
-from sim.trace.rules import find_end_of_watch_ns
+from sim.trace.rules import find_end_of_follow_up_ns
 from tests.support.zab import Looking
 from tests.support.zookeeper import Desk
 
@@ -265,7 +265,7 @@ def run_and_list_problems(scenario: dict[str, Any], seed: int, mutant: Mutant | 
     cluster.run()
     records = cluster.trace.events
     found = {record.property for record in records if isinstance(record, Violated)}
-    if cluster.now > find_end_of_watch_ns(records):  # a run goes on if it has no leader by then
+    if cluster.now > find_end_of_follow_up_ns(records):  # a run goes on if it has no leader by then
         found.add("no leader")
     if sum(isinstance(record, BecameLeader) for record in records) > 1:
         found.add("a change of leader")

@@ -27,11 +27,23 @@ from sim.trace.records import BY_KIND
 FOLDER = Path(__file__).parents[1] / "data" / "saved"
 RELEASES = sorted(path for path in FOLDER.iterdir() if path.is_dir())
 RESULTS = ("run", "sweep", "interrupted", "percentile")
+INPUTS = (
+    "sample.yaml",
+    "incidents.yaml",
+    "regions.yaml",
+    "late.py",
+    "stubborn.py",
+    "steps.yaml",
+    "play-link.txt",
+)
 COMMANDS = (
     "run sample.yaml --seed 1 --trace summary -o run",
     "run sample.yaml --seeds 3 --jobs 1 -o sweep",
     "run sample.yaml --seeds 5 --jobs 1 --set 'expect={failover_time.p50: < 1s}' -o percentile",
     "fuzz late:SPEC --jobs 1 -o counterexample.yaml",
+    "fuzz stubborn:SPEC regions.yaml --trust --jobs 1 -o fuzzed.yaml",
+    "explain regions.yaml --trust --jobs 1 -o explained.yaml",
+    "run incidents.yaml --seeds 3 --jobs 1 -o year",
 )
 
 
@@ -65,7 +77,7 @@ def list_values(result: Any) -> dict[str, Any]:
 def freeze(folder: Path) -> None:
     """Save the samples of the installed version in a new folder."""
     folder.mkdir()
-    for name in ("sample.yaml", "late.py", "steps.yaml", "play-link.txt"):
+    for name in INPUTS:
         shutil.copy(RELEASES[-1] / name, folder)
     os.chdir(folder)
     for command in COMMANDS:
@@ -73,6 +85,7 @@ def freeze(folder: Path) -> None:
     shutil.copytree("sweep", "interrupted", ignore=shutil.ignore_patterns("checks.json"))
     plan("sample.yaml", seeds=400).store(Path("interrupted"), resume=True).close()
     Path("values.json").write_text(json.dumps({name: list_values(leadersim.read(name)) for name in RESULTS}))
+    leadersim.read("year").year.iloc[0].to_json("year.json", double_precision=15)
     Path("names.json").write_text(json.dumps(list_names()))
 
 

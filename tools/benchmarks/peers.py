@@ -1,8 +1,9 @@
 """The same work on leadersim and on seedloop and detangle, the fastest of its peers in Python.
 
 There are five nodes and a latency of 1 to 5 ms, or on seedloop its fixed 1 to 20 ms. seedloop has no sockets,
-so the programs use its own endpoints. On both peers, Raft only elects. The built-in Raft also has a log,
-disks, invariants and a digest. A run fails unless it elects, so that no side wins by doing less.
+so the programs use its own endpoints. On both peers, Raft only elects. `election_only.py` is that same
+program on leadersim, whereas the built-in Raft also has a log and disks. A run fails unless it elects, so
+that no side wins by doing less.
 """
 
 import asyncio
@@ -15,7 +16,7 @@ from importlib.util import find_spec
 from typing import Any
 
 import leadersim
-from tools.benchmarks import endpoints, programs
+from tools.benchmarks import election_only, endpoints, programs
 from tools.benchmarks.measuring import Measurement, Turns, cpu_with_fork_servers
 
 LATENCY_S = (0.001, 0.005)
@@ -34,7 +35,10 @@ class Work:
 
 
 _HOSTED = programs.__name__
+_SAME = f"{election_only.__name__}:SPEC"
 WORK = (
+    Work("idle election, 30 s", _SAME, programs.elect, 30, crashes=False, runs=2),
+    Work("crash trial of the election, 2 s", _SAME, programs.elect, 2, crashes=True, runs=100),
     Work("idle Raft, 30 s", "raft", programs.elect, 30, crashes=False, runs=2),
     Work("crash trial of Raft, 2 s", "raft", programs.elect, 2, crashes=True, runs=100),
     Work("hosted lock, 30 s", f"{_HOSTED}:LOCK", programs.ask_for_lock, 30, crashes=False, runs=1),

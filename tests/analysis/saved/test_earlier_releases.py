@@ -98,3 +98,25 @@ def test_step_files_and_counterexamples_still_replay(release: Path, monkeypatch:
     assert leadersim.replay(release / "steps.yaml").status == "pass"
     assert counterexample.status == "fail"
     assert [finding.fields.get("property") for finding in counterexample.findings] == ["majority_vote"]
+
+
+@pytest.mark.parametrize(
+    ("name", "module", "buggy_methods"),
+    [
+        ("counterexample.yaml", "late", ["Late.on_pre_vote_reply"]),
+        ("fuzzed.yaml", "stubborn", ["Stubborn.leads", "Stubborn.on_expiry"]),
+        ("explained.yaml", "stubborn", ["Stubborn.leads", "Stubborn.on_expiry"]),
+    ],
+)
+def test_a_counterexample_fails_with_its_bug_and_passes_without_it(
+    release, name, module, buggy_methods, monkeypatch
+):
+    monkeypatch.syspath_prepend(release)
+    monkeypatch.setattr("sys.dont_write_bytecode", True)
+    command = ["run", str(release / name), "--trust", "--jobs", "1"]
+    assert status(command) == 1
+
+    for method in buggy_methods:
+        monkeypatch.delattr(f"{module}.{method}")
+
+    assert status(command) == 0

@@ -128,3 +128,23 @@ def test_a_run_saves_its_doubts_as_data(tmp_path):
     (doubt,) = (each for each in parse_doubts(run["doubts"]) if not each.is_settled)
     assert doubt.code == "most-clients-waited"
     assert doubt.worst == {"failover_time": pytest.approx(30)}
+
+
+@pytest.mark.parametrize(
+    ("limits", "verdict"),
+    [
+        ({"latency.p99": "< 1500ms"}, "inconclusive"),
+        ({"latency.p50": "< 1500ms"}, "pass"),
+        ({"latency.p99": "< 1500ms", "failed_writes": "< 50%"}, "pass"),
+    ],
+)
+def test_a_limit_on_latency_is_not_met_by_leaving_out_failed_writes(limits, verdict):
+    scenario = {
+        "duration": "12s",
+        "protocol": {"name": "raft", "nodes": 3},
+        "workload": {"name": "database-primary", "rate": "5/s"},
+        "faults": [{"at": "3s", "crash": "all", "for": "4s"}],
+        "expect": limits,
+    }
+
+    assert leadersim.run(scenario).status == verdict

@@ -78,6 +78,11 @@ def list_hiding(protocol: str, keys: str) -> list[str]:
             (SENTINEL % "rdb", f"faults: [{QUICK_RESTART}], {CLIENTS}, expect: {{lost_writes: <= 900}}"),
             (SENTINEL % "rdb", f"faults: [{QUICK_RESTART}], {CLIENTS}, expect: {{lost_writes: '>= 1'}}"),
         ),
+        (
+            "replication-lag",
+            (SENTINEL % "rdb", f"{POWER_OFF}, {CLIENTS}, expect: {{lost_writes: 0}}"),
+            (SENTINEL % "rdb, wait_replicas: 1", f"{POWER_OFF}, {CLIENTS}, expect: {{lost_writes: 0}}"),
+        ),
         pytest.param(
             "instant-stop",
             (PATRONI % "nodes: 2", STOP),

@@ -293,7 +293,8 @@ def _explain_rejection(line: ConfigNode, masters: Container[str] | None) -> str:
     directive = words[0].lower()
     option = _normalise(words[1])
     arguments = words[2:]
-    if directive in _NAMES.values():
+    is_misspelt = directive != "sentinel" and difflib.get_close_matches(directive, ["sentinel"], cutoff=0.8)
+    if directive in _NAMES.values() or is_misspelt:
         return 'Sentinel rejects this line ("Bad directive"); its options begin with the word `sentinel`'
     if directive != "sentinel":
         return ""
