@@ -157,7 +157,8 @@ def test_a_limit_on_what_a_restart_of_redis_loses_is_beyond_the_model() -> None:
 
 
 @pytest.mark.parametrize(
-    ("line", "is_rejected"), [("sentinal down-after-milliseconds main 5000", True), ("user monitor on", False)]
+    ("line", "is_rejected"),
+    [("sentinal down-after-milliseconds main 5000", True), ("user monitor on", False)],
 )
 def test_sentinel_rejects_a_misspelling_of_its_own_name(tmp_path, line, is_rejected):
     assert ("would-not-start" in codes(written(tmp_path, f"{SENTINEL}{line}\n"))) is is_rejected
