@@ -71,8 +71,9 @@ def test_a_protocol_has_one_colour_and_no_two_curves_look_alike(sweep: leadersim
             (to_hex(line.get_color()), line.get_linestyle(), line.get_marker()) for line in curves.values()
         }
         assert len(looks) == len(curves) == count
-        for label, line in curves.items():
-            colors[label[:4]].add(to_hex(line.get_color()))
+        if {label[:4] for label in curves} == set(colors):  # the curves of a lone protocol have several
+            for label, line in curves.items():
+                colors[label[:4]].add(to_hex(line.get_color()))
 
     assert len(colors["_old"]) == len(colors["raft"]) == 1
     assert colors["_old"] != colors["raft"]

@@ -465,7 +465,8 @@ def test_cdf_accepts_a_table_of_runs_without_its_lower_bounds() -> None:
 def test_five_curves_of_one_protocol_have_five_colours_and_a_labelled_axis():
     """The times span two powers of ten, so the axis is logarithmic."""
     times = {"a": 0.08, "b": 0.1, "c": 0.2, "d": 0.4, "e": 4}
-    runs = pd.DataFrame({"protocol": "raft", "range": list(times), "election_time": list(times.values())})
+    runs = pd.DataFrame({"range": list(times), "election_time": list(times.values())})
+    runs = runs.assign(scenario="crash", protocol="raft", seed=0)
     ax = leadersim.plots.failover_cdf(runs, "election_time", by="range")
     left, right = ax.get_xlim()
 

@@ -140,8 +140,8 @@ def test_the_names_of_metrics_stay_readable_in_markdown() -> None:
 
 
 @pytest.mark.parametrize("form", RENDERERS)
-def test_the_verdict_follows_the_figures(form: str) -> None:
+def test_a_document_begins_with_its_verdict_and_a_screen_ends_with_it(form: str) -> None:
     answer = Answer(figures=[Paragraph("FIGURES")], conclusion=Conclusion("fail", "FAILED"))
     text = Parsed(RENDERERS[form](answer)).text
 
-    assert text.index("FIGURES") < text.rindex("FAILED")
+    assert (text.rindex("FAILED") < text.index("FIGURES")) == (form in ("markdown", "page"))

@@ -81,12 +81,12 @@ def test_a_page_shows_the_saved_rows_if_a_replay_would_be_measured_differently(
     tmp_path: Path, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     leadersim.sweep(LIMITED, seeds=2, out=tmp_path, jobs=1)
-    assert "cannot be replayed" not in leadersim.report(tmp_path)
+    assert "has no timeline" not in leadersim.report(tmp_path)
     change_the_rules(monkeypatch)
 
     page = leadersim.report(tmp_path)
 
-    assert "This run cannot be replayed: the installed leadersim would differ in failover_time" in page
+    assert "no timeline of the run, because the installed leadersim would differ in failover_time" in page
     assert "Leader changes" in page
 
 

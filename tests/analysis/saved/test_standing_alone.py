@@ -62,7 +62,7 @@ def test_results_replay_without_their_files_and_name_no_folder(form: str, tmp_pa
     assert isinstance(sweep, leadersim.Sweep)
     assert [sweep.result(row).digest for row in sweep.runs.itertuples()] == list(original.runs["digest"])
     page = leadersim.report(sweep)
-    assert "cannot be replayed" not in page
+    assert "has no timeline" not in page
     for text in (read_all_text(saved), page):
         assert "private-folder" not in text
         assert "secret-host" not in text

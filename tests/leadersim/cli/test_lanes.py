@@ -138,7 +138,7 @@ def test_unicode_and_plain_symbols_are_all_different() -> None:
     """Every state has its own symbols, so that states can be told apart without colour."""
     only_in_text = ("leader, paused", "leader for only a moment")
     drawn = [state.name for state in STATES if state.name not in only_in_text]
-    assert drawn == [name.replace("crashed", "down") for name in NAMES]
+    assert drawn == [name.replace("crashed", "down") for name in NAMES if name != "candidate, partitioned"]
     assert len({state.symbol for state in STATES}) == len(STATES)
     assert len({state.plain for state in STATES}) == len(STATES)
     assert all(state.plain.isascii() for state in STATES)

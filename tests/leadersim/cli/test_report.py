@@ -71,13 +71,13 @@ def test_result_that_is_not_there_is_named(tmp_path: Path, capsys: Capture) -> N
     )
 
 
-def test_markdown_of_a_run_has_the_order_of_the_screen(folder: Path, tmp_path: Path) -> None:
-    """The lanes as text, the results, the verdict, and the folded details."""
+def test_markdown_of_a_run_begins_with_its_verdict(folder: Path, tmp_path: Path) -> None:
+    """Then come the lanes as text, the results, and the folded details."""
     out = tmp_path / "report.md"
 
     assert status(["report", str(folder), "-o", str(out)]) == 0
     text = out.read_text("utf-8")
-    parts = ["```", "election time", "**PASSED**", "<details>"]
+    parts = ["**PASSED**", "```", "election time", "<details>"]
     assert sorted(parts, key=text.index) == parts
     assert text.count("<details>") == text.count("</details>") > 1
 
@@ -93,3 +93,12 @@ def test_a_scenario_is_answered_with_commands_that_write_the_file(out: str, tmp_
 
     assert refused.returncode == 2
     assert (tmp_path / out).is_file()
+
+
+def test_a_gate_writes_no_page_that_nobody_asked_for(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+    for name in ("main", "pr"):
+        status(["run", "leader-crash-stop", "--seeds", "3", "--jobs", "1", "-o", name])
+
+    assert status(["report", "main", "pr", "--require", "election_time <= +5%"]) == 3  # too few seeds
+    assert not Path("report.html").exists()

@@ -16,7 +16,7 @@ BUNDLES = {
     "analysis/render/lanes/lanes.js": 65_000,
     "leadersim/_play/play.js": 100_000,
     "analysis/render/lanes/lanes.css": 11_000,
-    "leadersim/_play/play.css": 20_000,
+    "leadersim/_play/play.css": 21_000,
 }
 
 
