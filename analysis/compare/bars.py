@@ -6,10 +6,12 @@ from analysis.measures.distribution import Observed
 from analysis.render.blocks import Bar
 from analysis.summary.summary import Summary
 
+WHOLE_DOWNTIME = "whole_downtime"
 METRICS_WITH_BARS = {
     "election_time": "election_time",
     "split_brain_time.p50": "split_brain_time",
     "downtime": "downtime",
+    WHOLE_DOWNTIME: WHOLE_DOWNTIME,
 }
 """The keys of the quantities that get bars, and their metrics."""
 
@@ -17,9 +19,10 @@ METRICS_WITH_BARS = {
 def measure_bar(metric: str, summary: Summary, hue: int = 0) -> Bar:
     """Return the mean downtime of a configuration, or the median of another time."""
     is_split_brain = metric == "split_brain_time"
-    times = summary.distribution(metric, affected=is_split_brain)
+    is_whole = metric == WHOLE_DOWNTIME
+    times = summary.whole_downtime if is_whole else summary.distribution(metric, affected=is_split_brain)
     runs = list(times.by_seed.values())
-    if metric != "downtime" or not runs:
+    if metric not in ("downtime", WHOLE_DOWNTIME) or not runs:
         median = times.percentile("p50") or Observed(0)
         return Bar(median.value, runs, hue=None if is_split_brain else hue)
     # A second leader can hide downtime, so the time in which clients were served in split brain follows.

@@ -77,8 +77,9 @@ def draw_table(cases: Cases, title: str, warnings: Sequence[str], has_year: bool
 def _write_results(sheet: Sheet, top: float, quantities: Sequence[Quantity], rows: Sequence[_Row]) -> None:
     """Write a column for each quantity with its heading above `top`, and draw the bars."""
     bars = {}
-    for key, metric in METRICS_WITH_BARS.items():
-        bars[key] = [measure_bar(metric, row.summary) for row in rows]
+    for quantity in quantities:
+        if metric := METRICS_WITH_BARS.get(quantity.key):
+            bars[quantity.key] = [measure_bar(metric, row.summary) for row in rows]
     scale_s = max(bar.end_s for bar in chain(*bars.values())) or 1
 
     for shared, alike in groupby(quantities, _get_shared_title):

@@ -54,7 +54,7 @@ def review(source: Source) -> Axes:
     allowed_s = 0 if target is None else allow_downtime_s(target)
     end_s = 1.15 * max(allowed_s, *(design.downtime for design in years)) or 1
     unit = choose_unit(end_s)
-    notes = list(_list_notes(years))
+    notes = list(_list_notes(years, target))
     curves = _arrange_curves(years, axis)
     top, bottom = new_figure(WIDTH_EM, 44 + 0.7 * len(curves) + 1.6 * len(notes)).subplots(2, sharex=True)
     assert isinstance(top, Axes)
@@ -106,8 +106,12 @@ def _draw_downtime(
         point = x, design.downtime / unit_s
         if design.gaps:
             ax.plot(*point, marker="^", color=style["color"], clip_on=False)
-        text = " ".join(_list_marks(design, target))
-        ax.annotate(text, point, (0, 6), textcoords="offset points", ha="center", color=style["color"])
+        marks = list(_list_marks(design, target))
+        if "undecided" in marks:
+            ax.vlines(x, point[1], design.downtime_high / unit_s, color=style["color"], linewidth=1)
+        label = ax.annotate(" ".join(marks), point, (0, 8), textcoords="offset points", ha="center")
+        if "undecided" in marks:  # the line of the target and the whisker are above it
+            label.set(position=(0, -8), va="top")
     return line
 
 
@@ -135,10 +139,12 @@ def _label_settings(ax: Axes, axis: Dimension) -> None:
     ax.margins(x=0.08)
 
 
-def _list_notes(years: Sequence[Year]) -> Iterator[str]:
+def _list_notes(years: Sequence[Year], target: float | None) -> Iterator[str]:
     yield truncate(escape(f"An average year, if no two incidents overlap. {describe_incidents(years)}"), 400)
     if any("†" in _list_marks(design, None) for design in years):
         yield "† Two nodes lead at times, but without an unsafe result."
+    if any("undecided" in _list_marks(design, target) for design in years):
+        yield "A whisker rises to the upper 95% confidence limit of an undecided design."
     if any(design.gaps for design in years):
         yield "A triangle is only a lower bound."
     yield from list_gaps(years)

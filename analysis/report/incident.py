@@ -127,15 +127,15 @@ def incident_page(
 
 
 def _conclusion(verdict: Conclusion, metrics: Metrics, analysis: IncidentAnalysis) -> Conclusion:
-    """Return the verdict in the user's names, followed by the cause."""
+    """Return what was explained, in the user's names, and its cause. What else the verdict says follows."""
     deciding = verdict.finding
-    sentences = [_in_own_names(deciding, metrics) if deciding else "", verdict.text]
-    label = verdict.label
-    if analysis.finding.code != (deciding and deciding.code):  # say whose cause it is
-        sentences.append(_subject(analysis.finding, metrics))
-    sentences.append(analysis.cause)
-    if verdict.status == "pass":  # an incident that is worth explaining is nothing that one passes
-        label = "CONCLUSION"
+    problem = _in_own_names(deciding, metrics) if deciding else ""
+    if deciding and analysis.finding.code == deciding.code:
+        sentences = [problem, analysis.cause, verdict.text]
+    else:
+        sentences = [_subject(analysis.finding, metrics), analysis.cause, problem, verdict.text]
+    # An incident that is worth explaining is nothing that one passes.
+    label = "CONCLUSION" if verdict.status == "pass" else verdict.label
     return Conclusion(verdict.status, label, " ".join(filter(None, sentences)))
 
 

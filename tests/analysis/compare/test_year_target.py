@@ -8,6 +8,7 @@ import numpy as np
 import pytest
 
 import leadersim
+from analysis.compare.table import choose_quantities
 from analysis.compare.year.target import RUNS_MAX, choose_rows, judge_year
 from analysis.compare.year.totals import Margin, Year
 from analysis.confidence import find_margins
@@ -203,3 +204,19 @@ def test_a_design_that_misses_by_a_hair_meets_in_at_most_one_trial_of_twenty(nam
 
     assert find_share_that_meets(0.999 * truth_s, 1500) <= 0.05
     assert find_share_that_meets(4 * truth_s, 20) > 0.9
+
+
+def test_an_incident_shows_the_downtime_that_it_adds_to_the_year():
+    """The lease of 20 s outlasts the 2 s that remain of the `duration`."""
+    incident = {
+        "duration": "5s",
+        "occurs": "1/year",
+        "protocol": {"name": "lease", "nodes": 2},
+        "faults": [{"at": "3s", "power_off": "leader"}],
+    }
+    sweep = leadersim.sweep(incident, seeds=2, vary={"timeout": ["1s", "20s"]})
+    (column,) = (each for each in choose_quantities(sweep._summaries, True) if each.key == "whole_downtime")
+    shown_s = float(column.format(sweep._summaries[1]).removesuffix(" s"))
+
+    assert shown_s > 10
+    assert shown_s == pytest.approx(sweep.year.downtime[1], abs=0.05)
