@@ -12,7 +12,9 @@ from analysis.render import Answer, Displayable, Finding, html, markdown
 from analysis.replay_command import ReplayCommand
 from analysis.results.gathering import gather
 from analysis.results.result import Result
+from analysis.summary.summary import list_overrides
 from analysis.summary.verdict import HasVerdict
+from analysis.verdict.fixes import combine_fixes
 from leadersim._arguments.checks import Overrides, Source, checked
 from leadersim._cases.editing import Case
 from leadersim._explain import screen
@@ -58,6 +60,7 @@ if TYPE_CHECKING:
 
 TYPICAL_RUNS = 50
 """About how many runs of a diagnosis can be made in parallel."""
+_SPARED = "spared-by-timing"
 
 
 @checked
@@ -110,8 +113,20 @@ def explain(
 
 def explain_loaded(loaded: Scenario, seed: int | None, jobs: int | None, report: Report) -> Explanation:
     """Do what `explain` does, and `report` the story before the reruns start, and then what they find."""
-    if seed is None:
-        loaded, seed = _find_shown_run(loaded, jobs)
+    if seed is not None:
+        return _explain_seed(loaded, seed, jobs, report)
+    row, seed, overrides = _find_shown_run(loaded, jobs)
+    if not overrides:
+        return _explain_seed(row, seed, jobs, report)
+    # A store that only timing has spared matters more than any outage, so the late write gets its chance.
+    row, seed, _ = _find_shown_run(load(row, overrides), jobs)
+    explanation = _explain_seed(row, seed, jobs, report)
+    settings = " and ".join(f"{path}={value}" for path, value in overrides.items())
+    notices = [*explanation.incident.notices, Finding("late-write-provoked", {"settings": settings})]
+    return replace(explanation, incident=replace(explanation.incident, notices=notices))
+
+
+def _explain_seed(loaded: Scenario, seed: int, jobs: int | None, report: Report) -> Explanation:
     case = {key: value for key, value in loaded.as_dict().items() if key not in YEAR_KEYS}
     case["seed"] = seed
     case.setdefault("warm_up", write_warm_up(loaded))
@@ -126,8 +141,8 @@ def explain_loaded(loaded: Scenario, seed: int | None, jobs: int | None, report:
         return call_in_new_process(partial(_explain_saved_files, case, origin, jobs), code)
 
 
-def _find_shown_run(scenario: Scenario, jobs: int | None) -> tuple[Scenario, int]:
-    """Return the row and the seed of the run that `leadersim run` shows."""
+def _find_shown_run(scenario: Scenario, jobs: int | None) -> tuple[Scenario, int, dict[str, str]]:
+    """Return the row and the seed of the run that `leadersim run` shows, and what provokes a late write."""
     shown = scenario, scenario.seed
 
     def run(row: Scenario, seed: int) -> Result:
@@ -136,12 +151,13 @@ def _find_shown_run(scenario: Scenario, jobs: int | None) -> tuple[Scenario, int
         return rerun(row, seed, "digest")
 
     try:
-        run_and_judge(run, load(scenario), jobs)
+        result = run_and_judge(run, load(scenario), jobs)
     except UserError, SweepLost:
         raise
     except Exception:  # which is what there is to explain
-        return shown
-    return shown
+        return *shown, {}
+    fixes = [check.fix for check in result._summary.checks if check.reason == _SPARED]
+    return *shown, list_overrides(combine_fixes(fixes)) if result.status == "inconclusive" else {}
 
 
 def _explain_saved_files(case: Case, origin: ReplayCommand, jobs: int | None) -> Explanation:
@@ -191,6 +207,8 @@ def _explain(
 
         report_cures(explained.cures)
         candidates = mitigations(from_dict(case), diagnosis.needed, likely_mitigations(incident, loaded))
+        if any(each.code == _SPARED for each in incident.findings):  # a quicker failover adds to that risk
+            candidates = [each for each in candidates if not each.hastens_failover]
         tolerated = tolerated_findings(incident, finding.metric)
         cures = find_cures(case, diagnosis, candidates, tolerated, pool=pool, report=report_cures)
     return Explanation(incident, replace(explained, cures=cures))

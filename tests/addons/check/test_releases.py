@@ -162,3 +162,25 @@ def test_a_limit_on_what_a_restart_of_redis_loses_is_beyond_the_model() -> None:
 )
 def test_sentinel_rejects_a_misspelling_of_its_own_name(tmp_path, line, is_rejected):
     assert ("would-not-start" in codes(written(tmp_path, f"{SENTINEL}{line}\n"))) is is_rejected
+
+
+PATRONI = "scope: a\nname: n1\netcd3: {host: 'e:2379'}\npostgresql: {}\nbootstrap: {dcs: {%s}}\n"
+
+
+@pytest.mark.parametrize(
+    ("files", "is_misspelt"),
+    [
+        ({"sentinel.conf": SENTINEL, "redis.conf": "min-replica-to-write 1\nappendonly yes\n"}, True),
+        ({"sentinel.conf": SENTINEL, "redis.conf": "min-slaves-to-write 1\nappendonly yes\n"}, False),
+        ({"patroni.yml": PATRONI % "loop_wiat: 5"}, True),
+        ({"patroni.yml": PATRONI % "synchronus_mode: true"}, True),
+        ({"patroni.yml": PATRONI % "primary_stop_timeout: 5, synchronous_node_count: 1"}, False),
+    ],
+)
+def test_a_misspelt_setting_of_a_database_is_reported(tmp_path, files, is_misspelt):
+    for name, text in files.items():
+        (tmp_path / name).write_text(text, "utf-8")
+
+    checked = leadersim.check([tmp_path / name for name in files], members=3, detail="findings")
+
+    assert ("the setting is spelled" in " ".join(str(checked).split())) is is_misspelt

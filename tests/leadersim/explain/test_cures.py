@@ -3,6 +3,7 @@
 import pytest
 
 import leadersim
+from leadersim._explain.failure import finding_to_explain
 from tests.support.paths import ROOT
 
 pytestmark = pytest.mark.slow
@@ -65,3 +66,38 @@ def test_release_on_cancel_is_not_tried_and_the_note_says_why():
 
     assert ["protocol.release_on_cancel=true"] not in [each["set"] for each in explained["settings"]]
     assert "two leaders under a partition" in " ".join(str(leadersim.run(deploy)).split())
+
+
+SPARED = {
+    "duration": "10s",
+    "protocol": {"name": "lease", "nodes": 2, "timeout": "2s"},
+    "workload": {"name": "external-store", "rate": "5/s"},
+    "faults": [{"at": "3s", "pause": "leader", "for": "5s"}],
+}
+
+
+def test_a_store_that_only_timing_has_spared_is_advised_to_fence():
+    explanation = leadersim.explain(SPARED)
+
+    assert explanation.mitigations[0] == "workload.fenced=true"
+    assert "only timing spared" in " ".join(str(explanation).split())
+
+
+def test_no_quicker_failover_is_advised_while_a_late_write_is_in_doubt():
+    explanation = leadersim.explain(SPARED, seed=1)
+
+    assert explanation.status == "inconclusive"
+    assert explanation.as_dict()["improvements"] == []
+
+
+def test_a_limit_on_lost_writes_is_explained_before_the_split_brain():
+    scenario = {
+        "duration": "12s",
+        "protocol": {"name": "redis-sentinel", "down_after_milliseconds": "2s"},
+        "workload": {"name": "database-primary", "rate": "2/s", "clients": 1},
+        "faults": [{"at": "3s", "partition": [["leader", "c1"], ["others"]], "for": "6s"}],
+        "expect": {"lost_writes": 0},
+    }
+
+    assert finding_to_explain(leadersim.run(scenario)).metric == "lost_writes"
+    assert finding_to_explain(leadersim.run(scenario | {"expect": {}})).code == "split-brain"

@@ -264,6 +264,7 @@ class Draft(ConfiguredElection):
         found = []
         for entry in entries:
             close = difflib.get_close_matches(letters(entry.name), known, cutoff=0.9)
+            close += [name for name in known if sorted(name) == sorted(letters(entry.name))]  # swapped
             if close and entry.name not in known.values():
                 self.ignore(entry, f"the setting is spelled {known[close[0]]}")
                 found.append(entry)

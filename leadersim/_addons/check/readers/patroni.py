@@ -140,6 +140,7 @@ def _read_member(
             "bootstrap.dcs applies only when a cluster is created; for a running cluster, also "
             f"{_SHOW_CONFIG}"
         )
+    draft.ignore_misspelled((ConfigEntry(*pair) for pair in dynamic.keys.items()), DEFAULTS)
     _complete(draft, dynamic, WATCHDOG, node, tags)
     if not (live or creator) or _is_template(dynamic) or _is_template(bootstrap):
         reason = "no file has a literal bootstrap.dcs, or the output of `patronictl show-config`"

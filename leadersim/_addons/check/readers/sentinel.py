@@ -10,6 +10,7 @@ from collections import defaultdict
 from collections.abc import Container, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
+from itertools import chain
 from pathlib import Path
 
 from analysis.grouping import group_by
@@ -418,6 +419,7 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
     server = {name: entry for found in reversed(servers) for name, entry in found.items()}
     for key, usual in OF_SERVER.items():
         draft.take(key, server.get(usual.name), usual, may_be_zero=True)
+    draft.ignore_misspelled(server.values(), chain(*_DIRECTIVES_OF_SERVER.values()))
     _read_persistence(draft, server)
     for key, defaults in _DIRECTIVES_OF_SERVER.items():
         if not servers:

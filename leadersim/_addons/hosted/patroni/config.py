@@ -341,7 +341,7 @@ def _remarks_on_settings(document: Mapping[str, Any], used: Mapping[str, Any]) -
         remarks.append("the cluster is paused and would not fail over; it is simulated as if it were resumed")
     if others := [key for key in _at(used, "bootstrap.dcs") or () if key not in _DYNAMIC]:
         remarks.append(
-            f"passed on to Patroni, which ignores names that it does not know: {', '.join(others)}"
+            f"passed on to Patroni unchecked, so a misspelt name would have no effect: {', '.join(others)}"
         )
     mode = _at(document, "watchdog.mode")
     is_off = not isinstance(mode, str | bool) or str(mode).lower() in ("off", "disable", "disabled", "false")
