@@ -33,6 +33,7 @@ import leadersim, leadersim.plots
 result = leadersim.run("x.yaml")
 result.events, result.leader_changes, leadersim.plots.lanes(result), result._repr_html_()
 """
+_AS_INCIDENT = "--set occurs=10/year --set network.loss=0%"  # with loss, a year needs a long quiet run too
 _PLAY = """
 import pathlib
 from leadersim._play.playground import Playground
@@ -50,12 +51,13 @@ class Interface:
     name: str
     code: str
     baselines: tuple[float, float]
+    exit_code: int = 0
 
 
-def _command(line: str, baselines: tuple[float, float]) -> Interface:
+def _command(line: str, baselines: tuple[float, float], exit_code: int = 0) -> Interface:
     words = ["leadersim", *shlex.split(line)]
     code = f"import sys; sys.argv = {words!r}; from leadersim._cli import main; main()"
-    return Interface(line.replace(" x.yaml", "").replace(" --jobs 1", ""), code, baselines)
+    return Interface(line.replace(" x.yaml", "").replace(_AS_INCIDENT, "a year").replace(" --jobs 1", ""), code, baselines, exit_code)
 
 
 _ONE_RUN = _command("run x.yaml --seed 1", (1, 1))
@@ -65,7 +67,10 @@ INTERFACES = (
     _command("run x.yaml --seed 1 -o x.md", (1, 1)),
     _command("run x.yaml --seed 1 -o x.html", (1.65, 1.96)),
     _command("run x.yaml --seeds 5 -o saved --jobs 1", (5, 5)),
+    _command("run x.yaml --seeds 5 -o other --set timeout=200ms --jobs 1", (5, 5)),
     _command("report saved -o x.html", (1, 1.96)),
+    _command("report saved other --require 'downtime <= +5%'", (0, 0), exit_code=3),  # five seeds are too few
+    _command(f"run x.yaml {_AS_INCIDENT} --require 'availability >= 99%' --jobs 1", (20, 20)),
     _command("compare x.yaml --protocol raft,lease --seeds 5 --jobs 1", (20.3, 11.8)),
     _command("explain x.yaml --jobs 1", (144, 22.4)),
     _command("fuzz raft x.yaml --cases 100 --jobs 1", (30, 4.7)),
@@ -109,5 +114,6 @@ def _measure(interface: Interface, folder: Path) -> tuple[int, float]:
     """Return the events and the CPU seconds of a process that uses the interface."""
     before_s = cpu_of_children()
     command = [sys.executable, "-c", _COUNT_EVENTS + interface.code]
-    subprocess.run(command, cwd=folder, check=True, stdout=subprocess.DEVNULL)
+    ended = subprocess.run(command, cwd=folder, check=False, stdout=subprocess.DEVNULL)
+    assert ended.returncode == interface.exit_code, interface.name
     return int((folder / "events").read_text("utf-8")), cpu_of_children() - before_s
