@@ -38,6 +38,7 @@ from leadersim._run.loading import from_dict, load
 from leadersim._run.notebook_progress import progress
 from leadersim._run.replay_command import find_command
 from leadersim._run.single import rerun, run_as_written
+from leadersim._sweep.incident_rows import load_rows
 from leadersim._sweep.judging import run_and_judge
 from leadersim._sweep.placement import Placement, call_in_new_process, choose_placement
 from leadersim._sweep.pool_choice import pool_for
@@ -143,15 +144,29 @@ def _explain_seed(loaded: Scenario, seed: int, jobs: int | None, report: Report)
 
 def _find_shown_run(scenario: Scenario, jobs: int | None) -> tuple[Scenario, int, dict[str, str]]:
     """Return the row and the seed of the run that `leadersim run` shows, and what provokes a late write."""
-    shown = scenario, scenario.seed
+    values = scenario.as_dict()
+    code = UserCode.of(values)
+    placement = choose_placement(code, jobs, scheduler=None)
+    if placement is Placement.WORKERS:
+        index, seed, overrides = call_in_new_process(partial(_judge, values, jobs), code)
+    else:
+        index, seed, overrides = _judge(scenario, 1 if placement is Placement.CALLER else jobs)
+    return load_rows(load(scenario), scenario, (), None, True)[index], seed, overrides
+
+
+def _judge(source: Source, jobs: int | None) -> tuple[int, int, dict[str, str]]:
+    """Return what `_find_shown_run` does, with the index of the row."""
+    scenario = load(source)
+    names = [row.name for row in load_rows(scenario, scenario, (), None, True)]
+    shown = 0, scenario.seed
 
     def run(row: Scenario, seed: int) -> Result:
         nonlocal shown
-        shown = row, seed
+        shown = names.index(row.name), seed
         return rerun(row, seed, "digest")
 
     try:
-        result = run_and_judge(run, load(scenario), jobs)
+        result = run_and_judge(run, scenario, jobs)
     except UserError, SweepLost:
         raise
     except Exception:  # which is what there is to explain

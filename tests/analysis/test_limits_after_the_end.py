@@ -130,6 +130,6 @@ def test_a_longer_duration_is_not_advised_if_a_fault_would_recur_in_it() -> None
 def test_explain_does_not_dilute_a_limit_on_availability() -> None:
     """The availability is 85% with every seed."""
     scenario = make_scenario("lease", "20s", pause_all(5), expect={"availability": ">= 86%"})
-    counts = re.search(r"occurred in (all|(\d+) of \2\b)", show(leadersim.explain(scenario)))
+    counts = re.search(r"happens in (\d+) of \1 runs", show(leadersim.explain(scenario)))
 
     assert counts is not None

@@ -117,17 +117,10 @@
   This search found no counterexample: bool(no_lease)
 
 7-a-year:
-  The short freeze is downtime, but the leader keeps its lease: once.loc["short-freeze"].round().tolist() == [0, 8, 0, 0]
-  which is about 10 s of split brain: 8.5 < once.split_brain_time["long-freeze"] < 11
-  about 100 s of downtime and 20 s of split brain: 90 < sweep.year.downtime[0] < 110 and 17 < sweep.year.split_brain_time[0] < 22
-  The short freezes cause the most downtime, and the long ones all of the split brain: >-
-    sweep.year.largest_cause[0] == "short-freeze" and once.query("split_brain_time > 0").index.tolist() == ["long-freeze"]
-  so it rejects the old leader's writes: once.rejected_writes["long-freeze"] > 0
-  halves the split brain: 0.4 < year.split_brain_time.iloc[1] / year.split_brain_time.iloc[0] < 0.6
-  It also adds roughly 60% to the downtime: >-
-    1.5 < year.downtime.iloc[2] / year.downtime.iloc[0] < 1.7 and year.split_brain_time.iloc[2] == 0
-  Without fencing, the totals are the same, but the design fails: >-
-    year.verdict.tolist() == ["pass", "pass", "pass", "fail"]
-    and (year[totals[1:3]].iloc[3] - year[totals[1:3]].iloc[0]).abs().max() < 0.5
+  A lease of 5 s or 8 s meets the target, and one of 30 s does not: sweep.year.target.tolist() == ["meets", "meets", "misses"]
+  each deploy costs about one lease: 8 <= runs.query("scenario == 'deploy'").downtime.mean() < 10
+  A short lease adds elections: sweep.year.leader_changes[0] > sweep.year.leader_changes[2] >= 700
+  Only the longest pauses cause split brain: runs.query("split_brain_time > 0").scenario.str.startswith("gc-pause-p99").all()
+  so it rejects those writes: runs.rejected_writes.sum() > 0 and runs.stale_writes.sum() == 0
   The outage lasts about 38 s: abs(common.metrics["downtime"] - 38) < 2
   The other two repairs do not matter: common.leaderships.start.iloc[-1] < 10 + 2 * 20

@@ -73,14 +73,15 @@ def test_help_loads_nothing_heavy(arguments: list[str]) -> None:
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("options", [[], ["--json"]])
+@pytest.mark.parametrize("options", [[], ["--seed=1"], ["--seed=1", "--json"]])
 def test_a_single_run_loads_nothing_that_only_sweeps_need(options: list[str]) -> None:
     """Importing them would take longer than the run."""
     command = [sys.executable, "-c", LOADED, "run", "leader-crash", *options]
     output = subprocess.check_output(command, cwd=ROOT, encoding="utf-8")
     loaded = output.splitlines()[-1].split()
 
-    assert {"pandas", "scipy", "pyarrow", "matplotlib", "leadersim._sweep"}.isdisjoint(loaded)
+    assert {"pandas", "scipy", "pyarrow", "matplotlib"}.isdisjoint(loaded)
+    assert ("leadersim._sweep" in loaded) == ("--seed=1" not in options)
 
 
 def test_version_names_what_decides_a_run() -> None:
@@ -119,7 +120,7 @@ def test_json_and_files_agree(toy: Path, tmp_path: Path) -> None:
     written = json.loads((out / "result.json").read_text())
     assert set(written) - set(printed) == {
         "drawn", "expect", "leadersim", "level", "notices", "preconditions", "replay", "sums", "values",
-        "rows", "version",
+        "rows", "version", "judgement",
     }  # fmt: skip
     assert printed == {name: written[name] for name in printed}
     assert printed["digest"] == json.loads(leadersim("run", toy, "--json", "--seed", "3").stdout)["digest"]
@@ -213,9 +214,8 @@ def test_interrupt_ends_with_what_is_done() -> None:
     planned = len(list((ROOT / "scenarios" / "basics").glob("*.yaml")))
     assert {run["seed"] for run in runs} == {7}
     assert len(runs) == planned
-    assert (
-        err == f"leadersim: interrupted: {sum('digest' in run for run in runs)} of {planned} runs finished\n"
-    )
+    finished = sum("digest" in run for run in runs)
+    assert err == f"leadersim: interrupted: {finished} of {planned} scenarios finished\n"
     assert process.returncode == 130
 
 

@@ -146,7 +146,7 @@ def test_scenarios_are_valid(page: Path, shown: Shown, monkeypatch: pytest.Monke
         if "uses: " in content:  # a CI workflow
             continue
         assert set(keys) <= SCENARIO_KEYS, f"give this file a name, and use it in a command:\n{content}"
-        scenario = keys if whole else scenario
+        scenario = keys if whole and "incidents" not in keys else scenario
         Path("shown.yaml").write_text(content if whole else yaml.safe_dump(scenario | keys), "utf-8")
         for path in find("shown.yaml"):
             load(path)
@@ -200,6 +200,7 @@ BEFORE = {
     # What a page assumes that its reader has.
     "check": "kubectl() { cat manager.yaml; }",
     "ci": "GITHUB_STEP_SUMMARY=out.md; for name in before after; do mkdir $name; cp *.yaml $name; done\n",
+    "design-review": "leadersim compare controller.yaml --protocol lease --seeds 1 --jobs 1 -o results\n",
     "cluster": """
         echo 'from protocols.classic.bully import SPEC' > mine.py
         echo '{duration: 1h, protocol: kubernetes, faults: [{rate: 5/h, pause: n1, for: 1s}]}' > my.yaml

@@ -1,6 +1,7 @@
 """The terminal, notebooks and the report say the same of the same runs."""
 
 import json
+import re
 from pathlib import Path
 
 import pytest
@@ -35,6 +36,6 @@ def test_all_outputs_agree_on_the_same_runs(tmp_path: Path, capsys: pytest.Captu
     texts = [format_duration(in_json["election_time"][key]["value"] * SECOND) for key in ("p50", "max")]
     (line,) = [each for each in terminal.splitlines() if "longest election" in each]
     assert [text in line for text in texts] == [True, True]
-    assert "".join(f'<td class="number">{text}</td>' for text in texts) in page
+    assert re.search(r"longest election.*?" + ".*?".join(f">{text}<" for text in texts), page)
     downtime_s = tables.runs(runs)["downtime"].mean()
     assert configuration["means"]["downtime"]["value"] == pytest.approx(downtime_s)

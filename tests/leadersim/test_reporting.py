@@ -94,8 +94,8 @@ def test_report_of_many_runs_is_in_order_of_importance(saved: Path) -> None:
     worst = sweep.runs.sort_values("failover_time").iloc[-1]
     parts = [
         "one-crash</h1>",
-        "<img",
         '"conclusion fail"',
+        "<table",
         worst["digest"],
         "killed once",
     ]
@@ -113,7 +113,7 @@ def test_a_saved_scenario_runs_no_code_unless_trusted(
     monkeypatch.syspath_prepend(tmp_path)
     edit(saved, protocol={"name": "planted:SPEC"})
 
-    assert "only if you trust the scenario" in leadersim.report(saved)
+    assert "If you trust these results, write the report again" in leadersim.report(saved)
     assert not (tmp_path / "ran").exists()
     leadersim.report(saved, trusted=True)
     assert (tmp_path / "ran").exists()

@@ -7,10 +7,7 @@ from leadersim.errors import UserError
 from leadersim.variants import RaftServer, ZooKeeperRecipe, variant
 from tests.mutants.raft import high_commit_index
 from tests.mutants.raft_switches import read_at_a_new_leader
-from tests.mutants.test_zookeeper import (
-    leads_when_the_middle_candidate_dies,
-    predecessor_dies_before_the_watch,
-)
+from tests.support.zookeeper import Desk
 
 
 class CommitsItsOwnEntries(RaftServer):
@@ -52,11 +49,27 @@ def test_a_variant_decides_when_a_new_leader_reads():
     assert read_at_a_new_leader(variant(ReadsAtOnce)) == [None]
 
 
-def test_a_variant_decides_what_happens_when_the_predecessor_is_gone():
-    assert not leads_when_the_middle_candidate_dies(WaitsForTheGone)
-    assert leads_when_the_middle_candidate_dies(LeadsWhenNotified)
-    assert predecessor_dies_before_the_watch(ZooKeeperRecipe) == (True, 1)
-    assert predecessor_dies_before_the_watch(WaitsForTheGone) == (False, 1)
+@pytest.mark.parametrize(("recipe", "leads"), [(ZooKeeperRecipe, False), (LeadsWhenNotified, True)])
+def test_a_variant_decides_what_follows_the_end_of_the_second_of_three(recipe, leads):
+    desk = Desk(recipe)
+    desk.other()
+    second = desk.other()
+    desk.settle()
+    desk.do(second, "close_session")
+    desk.settle()
+
+    assert (desk.leads is not None) == leads
+
+
+@pytest.mark.parametrize(("recipe", "leads"), [(ZooKeeperRecipe, True), (WaitsForTheGone, False)])
+def test_a_variant_decides_what_follows_if_the_predecessor_is_gone_before_the_watch(recipe, leads):
+    desk = Desk(recipe)
+    first = desk.other()
+    desk.settle("exists")
+    desk.do(first, "close_session")
+    desk.settle()
+
+    assert (desk.leads is not None) == leads
 
 
 def test_a_forgotten_return_does_not_make_everyone_lead():

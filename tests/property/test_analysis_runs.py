@@ -185,6 +185,8 @@ def test_timeline_is_the_predicate_asked_at_every_moment(records: list[Record]) 
     assert list(line.unclaimed) == intervals(records, lambda truth: not truth.leadership())
     assert line.intervals(lambda moment: moment.can_elect) == intervals(records, Truth.quorum)
     split = [(each.from_ns, each.to_ns) for each in Facts(run(records)).split_brain]
+    # The moments cannot see rivals that appear in the very instant in which the run ends.
+    split = [span for span in split if span[0] < records[-1].at_ns]
     assert split == intervals(records, Truth.split_brain)
 
 

@@ -245,8 +245,8 @@ def figures_in(document: Any) -> set[str]:
 
 LEASES = {"protocol.lease_duration": ["30s", "15s"]}
 SAME_IN_PYTHON: dict[str, Callable[[], Any]] = {
-    "run pause.yaml": lambda: leadersim.run("pause.yaml"),
-    "run dead.yaml": lambda: leadersim.run("dead.yaml"),
+    "run pause.yaml --seed 1": lambda: leadersim.run("pause.yaml", seed=1),
+    "run dead.yaml --seed 1": lambda: leadersim.run("dead.yaml", seed=1),
     "run pause.yaml --seeds 3": lambda: leadersim.sweep("pause.yaml", seeds=3, jobs=1),
     "run dead.yaml --seeds 2": lambda: leadersim.sweep("dead.yaml", seeds=2, jobs=1),
     "compare pause.yaml --protocol kubernetes,lock-server --seeds 3": lambda: leadersim.compare(

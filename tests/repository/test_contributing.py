@@ -44,7 +44,7 @@ def append(path: Path, text: str) -> None:
 @pytest.mark.slow
 def test_the_examples_work(tmp_path: Path) -> None:
     blocks = [token.content for token in parse_page(ROOT / "CONTRIBUTING.md") if token.type == "fence"]
-    fault, metric, invariant, finding = blocks
+    fault, metric, invariant, finding, doubt = blocks
     for folder in ("analysis", "leadersim", "protocols", "scenarios", "sim", "tests/support"):
         copytree(ROOT / folder, tmp_path / folder)
     append(tmp_path / "sim/faults/process.py", fault)
@@ -55,6 +55,7 @@ def test_the_examples_work(tmp_path: Path) -> None:
     listed = registry.read_text("utf-8").replace("\n)\nOPT_IN", "\n    leadership.PositiveTerm,\n)\nOPT_IN")
     registry.write_text(listed, "utf-8")
     append(tmp_path / "analysis/render/catalogue.yaml", finding)
+    append(tmp_path / "analysis/verdict/client_doubts.py", f"from sim.trace.records import Crashed\n{doubt}")
     (tmp_path / "migration.yaml").write_text(SCENARIO)
 
     done = program.python("-c", USE_EXAMPLES, folder=tmp_path)

@@ -67,7 +67,7 @@ def test_the_demo_fits_80_columns_and_its_page_has_a_run_of_each_cell(
     assert not [line for line in lines if line.startswith(("note", "warning"))]
     assert max(map(len, lines)) <= 80
     assert re.findall("<h1>(.*)</h1>", page) == ["raft, lease and zookeeper in 6 scenarios"]
-    assert page.index("<img") < page.index('class="conclusion') < page.index("<leader-lanes><script")
+    assert page.index('class="conclusion') < page.index("<table") < page.index("<leader-lanes><script")
     assert len(set(replays)) == page.count("<leader-lanes><script") == 6 * 3
     assert status(shlex.split(replays[-1])) == 0
 

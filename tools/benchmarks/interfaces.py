@@ -57,7 +57,12 @@ class Interface:
 def _command(line: str, baselines: tuple[float, float], exit_code: int = 0) -> Interface:
     words = ["leadersim", *shlex.split(line)]
     code = f"import sys; sys.argv = {words!r}; from leadersim._cli import main; main()"
-    return Interface(line.replace(" x.yaml", "").replace(_AS_INCIDENT, "a year").replace(" --jobs 1", ""), code, baselines, exit_code)
+    return Interface(
+        line.replace(" x.yaml", "").replace(_AS_INCIDENT, "a year").replace(" --jobs 1", ""),
+        code,
+        baselines,
+        exit_code,
+    )
 
 
 _ONE_RUN = _command("run x.yaml --seed 1", (1, 1))

@@ -149,7 +149,7 @@ def test_all_text_follows_the_font_and_has_room(kind: str, size: int, sources: d
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("kind", sorted({*plots.KINDS} - {"comparison"}))
+@pytest.mark.parametrize("kind", sorted({*plots.KINDS} - {"comparison", "review"}))
 def test_a_plot_in_the_users_axes_is_saved_completely(kind: str, sources: dict[str, Any]) -> None:
     """These axes were made with LaTeX on, and their figure has no layout engine."""
     with matplotlib.rc_context({"text.usetex": True}):

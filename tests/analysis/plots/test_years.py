@@ -80,6 +80,6 @@ def test_a_design_with_two_leaders_does_not_look_like_a_winner() -> None:
 
 
 @pytest.mark.slow
-def test_the_page_has_the_plot_and_no_availability_of_single_runs(sweep) -> None:
-    assert '<img alt="Downtime by cause"' in leadersim.report(sweep)
+def test_the_page_has_the_causes_and_no_availability_of_single_runs(sweep) -> None:
+    assert ">Downtime by cause</h2>" in leadersim.report(sweep)
     assert not [text for text in read_texts(plots.comparison(sweep, x="scenario")) if text.endswith("%")]

@@ -28,7 +28,7 @@ def test_a_comparison_opens_only_the_run_with_the_longest_split_brain() -> None:
     longest = sweep.runs.sort_values("split_brain_time").iloc[-1]
     page = leadersim.report(sweep)
     shown = unfolded(page)
-    parts = ["</h1>", "<img", 'class="conclusion pass"', "<leader-lanes>"]
+    parts = ["</h1>", 'class="conclusion pass"', "<table", "<leader-lanes>"]
 
     assert sweep.status == "pass"
     assert [data["digest"] for data in viewer_data(shown)] == [longest["digest"]]
@@ -52,7 +52,7 @@ def test_a_failing_run_is_opened_rather_than_split_brain_that_passed() -> None:
 
     assert sweep.runs["split_brain_time"].max() > 0
     assert (run["protocol"], run["verdict"]) == ("raft", "fail")
-    assert shown.index('title="expectation-failed"') < shown.index('class="conclusion fail"')
+    assert shown.index('class="conclusion fail"') < shown.index("<table")
 
 
 def test_without_split_brain_the_run_with_the_most_downtime_is_opened() -> None:
@@ -63,10 +63,9 @@ def test_without_split_brain_the_run_with_the_most_downtime_is_opened() -> None:
 
 
 @pytest.mark.parametrize("seeds", [1, 2])
-def test_a_warning_stands_just_above_the_verdict_that_refers_to_it(seeds: int) -> None:
+def test_a_warning_is_shown_below_the_verdict_that_refers_to_it(seeds: int) -> None:
     shown = unfolded(leadersim.report(leadersim.sweep(SHORT_SESSION, seeds=seeds, jobs=1)))
-    above, _, verdict = shown.partition('<p class="conclusion')
+    verdict, _, below = shown.partition('<p class="conclusion')[2].partition("</p>")
 
     assert "See the warning" in verdict
-    assert above.rstrip().endswith("</ul>")
-    assert 'title="session-too-short"' in above.rpartition("<ul")[2]
+    assert 'title="session-too-short"' in below

@@ -2,7 +2,6 @@
 
 import json
 import re
-from base64 import b64decode
 from dataclasses import replace
 from html import unescape
 from io import BytesIO
@@ -20,7 +19,6 @@ from analysis.report.page import report
 from analysis.results.result import Result
 from leadersim import read, run, sweep
 from leadersim._cli import status
-from leadersim._cli.output.documents import write_plot
 from protocols.api import MS, SECOND
 from sim.cluster.cluster import Cluster
 from sim.kernel.recorder import Level
@@ -125,12 +123,12 @@ def test_a_violation_names_the_assumption_that_was_broken() -> None:
 
 
 def test_a_report_opens_with_the_lanes_and_the_first_failover() -> None:
-    """The lanes come first, with the election after the first failover, though no message was kept."""
+    """The lanes follow the verdict, with the election of the first failover, though no message was kept."""
     found = run("leader-crash")
     page = report([found])
     (data,) = viewer_data(page)
     (index, messages), _ = data["messages"]
-    parts = ["</h1>", "<leader-lanes>", 'class="conclusion', "n5 crashed", "election time</th>", "<details>"]
+    parts = ["</h1>", 'class="conclusion', "<leader-lanes>", "n5 crashed", "election time</th>", "<details>"]
 
     assert [page.index(part) for part in parts] == sorted(map(page.index, parts))
     assert index == 0  # the first election was in the warm-up, and has no excerpt
@@ -330,14 +328,3 @@ def test_a_page_simulates_a_small_run_only_once(monkeypatch, limit, simulations)
 
     assert len(clusters) == simulations
     assert [index for index, _ in data["messages"]] == [0, 1]
-
-
-def test_the_plot_and_the_page_share_one_drawing(monkeypatch, tmp_path):
-    runs = sweep(crashing_leaders("2s", "1s"), seeds=2, jobs=1)
-    write_plot(tmp_path / "plot.svg", "comparison", runs)
-    monkeypatch.delattr("analysis.plots.comparisons.draw_comparison")
-
-    shown = b64decode(re.search(r"base64,([^\"]+)", report(runs).partition("<figure>")[2])[1])
-
-    assert b'<g id="title">' in shown
-    assert shown.replace(b" [id=title] {display: none}", b"") == (tmp_path / "plot.svg").read_bytes() != shown

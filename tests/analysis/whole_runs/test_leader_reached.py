@@ -37,7 +37,8 @@ def sweep(cluster, faults, seeds=3, limit="failover_time: < 9s"):
 
 
 def list_unreached(result):
-    return list(result.checks.query("reason == 'leader-not-reached'")["name"])
+    names = result.checks.query("reason == 'leader-not-reached'")["name"]
+    return [name for name in names if name.startswith("faults.")]
 
 
 @pytest.mark.parametrize(

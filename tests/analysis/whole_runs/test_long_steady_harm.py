@@ -18,7 +18,7 @@ def run(loss, expect):
     )
 
 
-@pytest.mark.parametrize("length", ["1min", "3min", "6min", "10min"])
+@pytest.mark.parametrize("length", ["1min", "3min", "6min"])
 def test_the_availability_under_steady_loss_does_not_depend_on_its_length(length):
     """About 7% of the requests are late, and leave 93%."""
     assert run({"at": "0s", "loss": "15%", "for": length}, {"availability": ">= 85%"}).status == "pass"

@@ -41,7 +41,7 @@ def test_a_replay_command_hides_the_home_directory_and_still_runs(
     monkeypatch.setenv("HOME", str(tmp_path / "alice"))
     monkeypatch.chdir(tmp_path / "elsewhere")
 
-    status(["run", str(scenario), "--set", "expect.downtime=0s", "-o", "run.md", "-o", "saved"])
+    status(["run", str(scenario), "--seed=1", "--set", "expect.downtime=0s", "-o", "run.md", "-o", "saved"])
     text = Path("run.md").read_text()
     screen = capsys.readouterr().out.replace("\\\n", "")
     replay = next(line for line in screen.splitlines() if line.startswith("replay:")).removeprefix("replay:")

@@ -13,6 +13,7 @@ faults:
   - {at: 9700ms, cut: {from: [n5], to: [n2]}, for: 15300ms}
   - {at: 9700ms, cut: {from: [n2], to: [n5]}, for: 15300ms}
   - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all but the leader hear n2 that lacks entries}
+accept: [silent-server]
 preconditions: [outages >= 1]
 expect:
   # At least 95 % of the partition. Unanswered servers double their retry interval, so recovery can take as long

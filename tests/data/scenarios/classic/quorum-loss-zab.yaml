@@ -11,6 +11,7 @@ workload: {name: database-primary, rate: 20/s}
 faults:
   # At the start all histories are empty, so the highest server id wins: n5.
   - {at: 10s, partition: [[n1], [n3], [n4], [n5]], for: 15s, description: all hear n2 and nobody else}
+accept: [silent-server]
 preconditions: [outages >= 1]
 expect:
   # At least 95 % of the partition. Unanswered servers double their retry interval, so recovery can take as long

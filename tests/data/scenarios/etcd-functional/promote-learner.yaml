@@ -14,6 +14,7 @@ faults:
   - {at: 3s, members: {voters: n4}}
   - {at: 6s, crash: n2, for: 8s}
   - {at: 9s, crash: leader, for: 2s}
+accept: [early-membership]
 preconditions: [outages >= 1]
 expect:
   # From 9 s to 11 s two of four voters are down.

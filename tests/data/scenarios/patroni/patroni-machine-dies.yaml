@@ -9,6 +9,7 @@ network: {latency: {uniform: [200us, 1ms]}}
 workload: {name: database-primary, rate: 10/s}
 faults:
   - {at: 30s..40s, power_off: leader}
+accept: [replication-lag]
 preconditions: [leader_changes >= 1]
 expect:
   # The lock was renewed up to loop_wait (10 s) before, and expires after ttl (30 s). The standbys then wait 2 s for

@@ -8,6 +8,7 @@ protocol: {name: redis-sentinel, down_after_milliseconds: 5s}
 workload: {name: database-primary, rate: 10/s, arrival: steady, clients: 1}
 faults:
   - {at: 10s, power_off: [n1, s1]}
+accept: [replication-lag]
 preconditions: [leader_changes >= 1]
 expect:
   # Up to 1 s until the next PING, 5 s without a reply, and less than 1 s to agree, vote and promote.

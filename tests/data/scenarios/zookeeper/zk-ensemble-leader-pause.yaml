@@ -10,6 +10,7 @@ disk: {fsync: {lognormal: {median: 1ms, p99: 4ms}}}
 workload: {name: database-primary, rate: 20/s}
 faults:
   - {at: 12s, pause: leader, for: 20s}
+accept: [silent-server]
 preconditions: [leader_changes >= 1]
 expect:
   # The leader checks its followers once per tick, so after resuming it leads for at most one more tick.
