@@ -109,7 +109,7 @@ def list_scenario_keys() -> Iterator[str]:
     actions = {fault.__name__: f"[{action}]" for action, fault in FAULTS.items()}
 
     def walk(part: dict[str, Any], path: str, entered: tuple[str, ...]) -> Iterator[str]:
-        if (name := part.get("$ref", "").rpartition("/")[2]) and name not in entered:
+        if (name := part.get("$ref", "").partition("#/$defs/")[2]) and name not in entered:
             # The forms of a value, such as a distribution or a trigger, are the same wherever it stands.
             place = f"<{name}>" if name[0].islower() or name == "Trigger" else path + actions.get(name, "")
             yield from walk(schema["$defs"][name], place, (*entered, name))
