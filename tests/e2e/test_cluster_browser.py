@@ -164,7 +164,8 @@ def test_a_lesson_plays_by_itself_and_then_gives_its_answer(browser: Any, server
     tick = page.locator(".stage .axis", has_text="4").first.locator("line").bounding_box()
     page.mouse.click(tick["x"], lanes["y"] + lanes["height"] - 8)
     assert cluster.at_s == pytest.approx(4, abs=0.05)
-    assert page.locator(".cursor").bounding_box()["x"] == pytest.approx(tick["x"], abs=3)
+    cursor = page.locator(".cursor").bounding_box()
+    assert cursor["x"] + cursor["width"] / 2 == pytest.approx(tick["x"], abs=3)
     assert cluster.nodes("leader,") == []
     assert opened.complaints == []
 

@@ -120,3 +120,13 @@ def test_a_counterexample_fails_with_its_bug_and_passes_without_it(
         monkeypatch.delattr(f"{module}.{method}")
 
     assert status(command) == 0
+
+
+def test_a_year_keeps_its_numbers(release):
+    if release.name in ("7.0", "7.1", "7.2"):
+        pytest.skip("years are newer")
+    saved = json.loads((release / "year.json").read_text())
+
+    year = leadersim.read(release / "year").year.iloc[0]
+
+    assert json.loads(year[list(saved)].to_json(double_precision=15)) == saved
