@@ -200,7 +200,7 @@ BEFORE = {
     # What a page assumes that its reader has.
     "check": "kubectl() { cat manager.yaml; }",
     "ci": "GITHUB_STEP_SUMMARY=out.md; for name in before after; do mkdir $name; cp *.yaml $name; done\n",
-    "design-review": "leadersim compare controller.yaml --protocol lease --seeds 1 --jobs 1 -o results\n",
+    "design-review": "leadersim run controller.yaml --protocol lease --seeds 2 --jobs 1 -o results\n",
     "cluster": """
         echo 'from protocols.classic.bully import SPEC' > mine.py
         echo '{duration: 1h, protocol: kubernetes, faults: [{rate: 5/h, pause: n1, for: 1s}]}' > my.yaml

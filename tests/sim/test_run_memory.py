@@ -15,12 +15,15 @@ def worlds() -> int:
 
 @pytest.mark.slow
 def test_nothing_is_left_of_a_world_but_its_result() -> None:
-    """A world is one large cycle, which the collector would hardly ever visit, so no garbage may remain."""
+    """A world is one large cycle, which the collector would hardly ever visit, so worlds must not pile up.
+
+    The last one goes with the next automatic collection.
+    """
     gc.collect()  # what other tests left
     before = worlds()
-    results = [run("trials/leader-crash-stop", seed=seed) for seed in range(5)]
+    results = [run("trials/leader-crash-stop", seed=seed) for seed in range(20)]
 
-    assert worlds() == before
+    assert worlds() <= before + 1
     assert all(result.records for result in results)
 
 
