@@ -37,7 +37,7 @@ from tools.documents.diagrams import FILE
 EVIDENCE = [ROOT / "validation" / name for name in ("comparisons.md", "gallery.md", "upstream-bugs.md")]
 """The pages outside docs/ that have the details behind the accuracy page and the list of bugs."""
 PAGES = [ROOT / "README.md", *DOCUMENTS, *EVIDENCE]
-LONG = ("check", "design-review")
+LONG = ("check", "ci", "design-review")
 """The pages whose screens simulate for a minute or more, and are therefore left to the soak."""
 BLOCK = re.compile(r"^```(\w+)\n(.*?)^```$", re.MULTILINE | re.DOTALL)
 COMMAND = re.compile(r"^\$ ((?:leadersim|pytest) (?:.*\\\n)*.*)\n((?:(?!\$ ).*\n)*)", re.MULTILINE)

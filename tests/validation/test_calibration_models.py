@@ -384,21 +384,9 @@ def shortened(whole: Experiment) -> Experiment:
     return replace(whole, series=series)
 
 
-@pytest.mark.slow
-@pytest.mark.parametrize("size", ["short", pytest.param("full", marks=pytest.mark.soak)])
-def test_models_agree_with_what_was_measured(size: str) -> None:
-    """Only the full size has every measured group, and enough runs for "KS p of a run" to miss.
-
-    The short one has a single group for each system and fault, since etcd's members are slow to simulate.
-    """
-    groups = [*read(OWN), *read(UNSEEN), *read(CONSUL)]
-    experiments = [experiment(group) for group in groups]
-    if size == "short":
-        first_groups: dict[tuple[str, str], Group] = {}
-        for group in groups:
-            first_groups.setdefault((group.system, group.fault), group)
-        experiments = [shortened(experiment(group)) for group in first_groups.values()]
-    found = calibrate(experiments)
+@pytest.mark.soak
+def test_models_agree_with_what_was_measured() -> None:
+    found = calibrate([experiment(group) for group in (*read(OWN), *read(UNSEEN), *read(CONSUL))])
 
     assert [(part.series.name, row) for part in found for row in part.rows if row.verdict == "miss"] == []
 

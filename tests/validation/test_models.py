@@ -47,8 +47,8 @@ def test_a_listed_difference_exists(combination: Combination) -> None:
 @pytest.mark.parametrize(
     ("combination", "seeds"),
     [
-        # The soak has every combination. CI has time for only every second one.
-        *((each, 30) for each in COMBINATIONS[::2]),
+        # The soak has every combination. CI has time for only every fourth one.
+        *((each, 30) for each in COMBINATIONS[::4]),
         *(pytest.param(each, MODEL_SEEDS, marks=pytest.mark.soak) for each in COMBINATIONS),
     ],
     ids=str,

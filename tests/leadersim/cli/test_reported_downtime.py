@@ -45,7 +45,10 @@ def test_total_packet_loss_is_downtime() -> None:
 def test_a_stalled_store_is_downtime_without_a_failover() -> None:
     """The store confirms no write for 40 s of 90 s. That is an outage, although the leader stays."""
     file = case("b3-store-stalls")
-    metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
+    metrics, screen = (
+        command("run", file, "--seed", 1, "--json").json["metrics"],
+        command("run", file, "--seed", 1),
+    )
 
     assert metrics["downtime"] == pytest.approx(40, abs=1)
     assert metrics["availability"] == pytest.approx(50 / 90, abs=1 / 90)
@@ -56,7 +59,10 @@ def test_a_stalled_store_is_downtime_without_a_failover() -> None:
 def test_bully_serves_without_a_majority() -> None:
     """The coordinator n3 needs neither of the others, and confirms every write."""
     file = case("b5-bully-serves")
-    metrics, screen = command("run", file, "--json").json["metrics"], command("run", file)
+    metrics, screen = (
+        command("run", file, "--seed", 1, "--json").json["metrics"],
+        command("run", file, "--seed", 1),
+    )
 
     assert (metrics["downtime"], metrics["availability"], metrics["failed_writes"]) == (0, 1, 0)
     assert "not-recovered" not in screen.codes

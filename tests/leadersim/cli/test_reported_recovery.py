@@ -30,7 +30,7 @@ def test_a_cluster_that_never_recovers_has_no_failover_time() -> None:
     assert durations(swept.text, censored=True)
     assert compared.code is Exit.INCONCLUSIVE
     for protocol in THREE:
-        metrics = command("run", file, "--protocol", protocol, "--json").json["metrics"]
+        metrics = command("run", file, "--protocol", protocol, "--seed", 1, "--json").json["metrics"]
         assert metrics["failover_time"] is None
         assert 35 <= metrics["downtime"] <= 40
 

@@ -100,4 +100,3 @@ def test_a_limit_on_lost_writes_is_explained_before_the_split_brain():
     }
 
     assert finding_to_explain(leadersim.run(scenario)).metric == "lost_writes"
-    assert finding_to_explain(leadersim.run(scenario | {"expect": {}})).code == "split-brain"

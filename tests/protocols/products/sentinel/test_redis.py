@@ -209,7 +209,7 @@ def test_a_confirmed_write_shows_that_the_deployment_has_recovered() -> None:
     assert leadersim.run(from_dict(case)).verdict.status == "pass"
 
 
-@pytest.mark.slow
+@pytest.mark.soak
 def test_explain_recommends_wait_although_the_split_brain_remains() -> None:
     partition = {"at": "1s", "partition": [["n1", "c1"], ["others"]], "for": "2s"}
     case = from_dict(
