@@ -18,7 +18,7 @@ from tests.mutants.raft import MUTANTS
 from tests.support.scenarios import scenario_file
 from tests.support.verdicts import list_expected
 from validation.calibration import models
-from validation.calibration.experiments import Experiment, Series, Settings, calibrate, overrides
+from validation.calibration.experiments import Series, Settings, calibrate, overrides
 from validation.calibration.measured import CONSUL, KEYS, OWN, UNSEEN, Group, Hit, column, hit_of, read
 from validation.calibration.measures import acknowledged_writes
 from validation.calibration.models import MODELS, experiment
@@ -372,16 +372,6 @@ def test_a_leader_that_acknowledges_before_it_commits_is_found_out() -> None:
     verdict = run(alone_with_client, seed=1).verdict
     assert verdict.status == "fail"
     assert "operations.ok" in [each.name for each in list_expected(verdict) if each.outcome == "failed"]
-
-
-def shortened(whole: Experiment) -> Experiment:
-    """Return an experiment with a fifth of its runs. Its series get one level of trace, to share them."""
-    is_traced = any(each.trace == "summary" for each in whole.series)
-    series = [
-        replace(each, trials=each.trials // 5, trace="summary" if is_traced else "off")
-        for each in whole.series
-    ]
-    return replace(whole, series=series)
 
 
 @pytest.mark.soak

@@ -48,7 +48,7 @@ def test_a_listed_difference_exists(combination: Combination) -> None:
     ("combination", "seeds"),
     [
         # The soak has every combination. CI has time for only every fourth one.
-        *((each, 30) for each in COMBINATIONS[::4]),
+        *((each, 30) for each in COMBINATIONS[2::4]),
         *(pytest.param(each, MODEL_SEEDS, marks=pytest.mark.soak) for each in COMBINATIONS),
     ],
     ids=str,
