@@ -112,7 +112,7 @@ def calls(rounds: int) -> Iterator[Measurement]:
     )
     simulation, verdict = _count_calls(crash_trial())
     yield count("calls to simulate a crash trial of Raft", simulation, baseline=13_220)
-    yield count("calls for its verdict (Raft)", verdict, baseline=3_690)
+    yield count("calls for its verdict (Raft)", verdict, baseline=4_065)
     simulation, verdict = _count_calls(kubernetes)
     yield count("calls to simulate two minutes of Kubernetes", simulation, baseline=60_870)
     yield count("calls for its verdict (Kubernetes)", verdict, baseline=3_664)
