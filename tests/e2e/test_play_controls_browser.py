@@ -104,7 +104,6 @@ def test_a_reload_after_an_invalid_timeout_shows_the_last_valid_run(opened: Play
     page.get_by_label("heartbeat interval").fill("900")
     page.get_by_label("heartbeat interval").press("Enter")
     page.get_by_role("alert").wait_for()
-    page.wait_for_timeout(300)  # the address follows with a delay
     page.reload()
 
     assert opened.shown() == digest

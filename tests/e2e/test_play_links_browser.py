@@ -138,3 +138,14 @@ def test_a_link_that_cannot_give_its_run_says_so(browser: Any, elsewhere: PlaySe
         opened.page.get_by_role("alert").filter(has_text=part).wait_for()
         assert opened.page.locator(".stage").count() == 0
     assert opened.complaints == []
+
+
+def test_the_address_has_a_change_as_soon_as_the_click_ends(browser, elsewhere):
+    opened = PlayOneTab(browser, elsewhere)
+    opened.shown()
+    address = opened.page.get_by_role("button", name="Another seed").evaluate(
+        "button => { button.click(); return location.hash; }"
+    )
+
+    assert "&seed=2" in address
+    opened.context.close()

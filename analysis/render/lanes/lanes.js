@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 9d1a6500d01b397708deb5f05d090dad53001549dab51775f7a14f050ee7e52e
+/* built by `make -C page bundles` from sources with a hash of 813bf8deb53d74943fb5378825d69ba4c85ce29617f797785c7e35d81522cb9a
   With Preact:
   The MIT License (MIT)
   

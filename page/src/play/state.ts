@@ -84,10 +84,11 @@ function writeAddress() {
   if (start.menu.length && view) sessionStorage.setItem(`address ${start.source}`, address);
 }
 
-/** Browsers limit how often the address may change. */
-function writeAddressSoon() {
+/** Browsers limit how often the address may change, so it lags behind a drag or a held key. Otherwise, a reload must find the change at once. */
+function updateAddress() {
   clearTimeout(addressTimer);
-  addressTimer = window.setTimeout(writeAddress, 100);
+  if (isPressed || isKeyHeld) addressTimer = window.setTimeout(writeAddress, 100);
+  else writeAddress();
 }
 
 /** Return a link to the scenario on the screen. With the digest of its run, the page that opens it can tell if it gets another.
@@ -186,7 +187,7 @@ function show(setup: Setup, place: Place) {
   // During a drag, an error would flicker, and a notice that goes would shift the lanes under the pointer.
   if (isPressed) addEventListener('pointerup', dismissNotice, { once: true });
   else set({ error: '', notice: null });
-  writeAddressSoon();
+  updateAddress();
   waiting = true;
   if (!busy) void rerun();
 }
@@ -287,7 +288,7 @@ async function rerun() {
     clearTimeout(slow);
   }
   busy = false;
-  writeAddressSoon();
+  updateAddress();
   settleTimer = window.setTimeout(() => void settle(), 250);
 }
 
@@ -342,8 +343,9 @@ export async function openExcerpt(excerpt: Excerpt) {
   if (state.view && state.of === of && !state.error) set({ panel: { excerpt, ...closeUp } });
 }
 
-let isPressed = false;
+let isPressed = false, isKeyHeld = false;
 for (const type of ['pointerdown', 'pointerup', 'pointercancel']) addEventListener(type, () => { isPressed = type === 'pointerdown'; }, { capture: true });
+for (const type of ['keydown', 'keyup'] as const) addEventListener(type, ({ repeat }) => { isKeyHeld = repeat; }, { capture: true });
 
 /** Fetch the messages and timers of the run on screen, around a time in µs. */
 export async function loadAnimation(at: number): Promise<void> {
