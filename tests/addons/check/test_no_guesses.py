@@ -276,6 +276,14 @@ def test_a_program_is_said_not_to_start_only_if_its_parser_is_known(text: str, c
     assert set(codes(parse({"file": text}))) == {code}
 
 
+@pytest.mark.parametrize(("value", "expected"), [("no", {"no-fsync"}), ("yes", set()), ("false", set())])
+def test_zookeeper_skips_its_fsync_only_for_the_word_no(value, expected):
+    """See `forceSync` in ZooKeeper's `FileTxnLog.java`."""
+    found = parse({"zoo.cfg": f"{ZOO}server.3=z3:2888:3888\nforceSync={value}\n"})
+
+    assert set(codes(found)) == expected
+
+
 def test_zookeeper_accepts_colons() -> None:
     found = parse({"zoo.cfg": ZOO + "server.3: z3:2888:3888\n"})
 

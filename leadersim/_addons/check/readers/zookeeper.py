@@ -71,6 +71,8 @@ def _read_server(draft: Draft, files: dict[ConfigDocument, Properties]) -> Draft
         draft.refuse(
             "unsupported", "quorums with an oracle are not simulated; only majorities are", oracle.location
         )
+    if (synced := properties.get("forceSync")) and synced.text == "no":
+        draft.report("no-fsync", synced.location, setting="forceSync=no")
     return _read_settings(draft, properties)
 
 
