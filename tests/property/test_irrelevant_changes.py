@@ -3,6 +3,8 @@
 Unlike in `test_invariance.py`, every comparison is exact, and uses one seed.
 """
 
+from dataclasses import replace
+
 import pytest
 
 import leadersim
@@ -90,7 +92,9 @@ def test_a_further_expectation_changes_no_record_and_improves_no_verdict(model: 
     before = leadersim.run(build(model, CRASH, warm_up="auto", expect=limit))
     after = leadersim.run(build(model, CRASH, warm_up="auto", expect=limit | further))
 
-    assert after.records == before.records
+    assert after.records[:-1] == before.records[:-1]
+    # The end lists the known limitations that the run has met. Vault has one for a limit on `startup_time`.
+    assert replace(after.records[-1], deviations=()) == replace(before.records[-1], deviations=())
     assert RANKS[after.status] <= RANKS[before.status]
 
 
