@@ -72,7 +72,7 @@ def _read_server(draft: Draft, files: dict[ConfigDocument, Properties]) -> Draft
             "unsupported", "quorums with an oracle are not simulated; only majorities are", oracle.location
         )
     if (synced := properties.get("forceSync")) and synced.text == "no":
-        draft.report("no-fsync", synced.location, setting="forceSync=no")
+        draft.report("no-fsync", synced.location)
     return _read_settings(draft, properties)
 
 
