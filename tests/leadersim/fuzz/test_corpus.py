@@ -181,7 +181,8 @@ def test_no_scenario_is_a_counterexample_of_a_correct_protocol(
     protocol: str, files: Any, monkeypatch: pytest.MonkeyPatch
 ) -> None:
     """A search runs the shipped scenarios. Those in tests/data stand for the files of users."""
-    monkeypatch.setattr("leadersim._fuzz.corpus.library", files)
+    paths = [path for path in files() if path.is_file()]  # an incident is only a part of a file
+    monkeypatch.setattr("leadersim._fuzz.corpus.library", lambda: paths)
     alarms = {}
     for trial in Corpus(protocol).shipped(Seed(1).stream("test")):
         alarms[trial.case["name"]] = judge(trial.case, steps=trial.steps)
