@@ -11,10 +11,11 @@ With a lease of 15 s that is renewed every 5 s:
 
 from collections.abc import Iterator
 
+from analysis.grouping import group_by
 from analysis.measures.election_time import TIMES, LeaderChange, select_changes
 from analysis.measures.facts import Facts
 from analysis.measures.metrics import Metrics
-from analysis.measures.waits import find_waits
+from analysis.measures.waits import Wait, find_waits
 from analysis.verdict.doubt import Doubt, read_value, without_bound
 from protocols.api import SECOND
 from sim.trace.records import RunStarted
@@ -47,6 +48,7 @@ def find_untested_phases(metrics: Metrics) -> Iterator[Doubt]:
         return
     # Each doubt has the values that would follow if this failover and all earlier ones had taken longer.
     worst = {name: read_value(metrics, name) for name in (*TIMES, *_COSTS_OF_AN_OUTAGE)}
+    waits = {name: group_by(find_waits(facts, name), lambda wait: id(wait.change)) for name in TIMES}
     for change in select_changes(facts.leader_changes, "failover_time"):
         # The fault that began the failure decides the phase, even if a later one is named as the cause.
         first = facts.history.select_started(change.onset_ns, change.onset_ns)
@@ -56,7 +58,12 @@ def find_untested_phases(metrics: Metrics) -> Iterator[Doubt]:
             continue
         delayed = {}
         for name, value in worst.items():
-            if select_changes([change], name):  # `handover_time` covers a leader that just exits
+            if not select_changes([change], name):  # `handover_time` covers a leader that just exits
+                continue
+            if name in TIMES:
+                time_s = _measure_longest_s(name, change, waits[name].get(id(change), []))
+                delayed[name] = max(value, time_s + delay_s)
+            else:
                 delayed[name] = _add_delay(facts, name, value, change, delay_s)
         worsened = {name: value for name, value in delayed.items() if value != worst[name]}
         worst |= worsened
@@ -98,14 +105,14 @@ def _measure_delay_ns(start: RunStarted, change: LeaderChange) -> int:
     return min(since_renewal_ns, start.renewal_ns)
 
 
-def _add_delay(facts: Facts, metric: str, value: float, change: LeaderChange, delay_s: float) -> float:
-    """Return the value that a metric would have if a leader change had ended later."""
-    if metric in TIMES:
-        time = change.election if metric == "election_time" else change.failover
-        waits = [wait for wait in find_waits(facts, metric) if wait.change is change]
-        waits_s = [(wait.to_ns - wait.from_ns) / SECOND for wait in waits]
-        return max(value, max([time.value, *waits_s]) + delay_s)
+def _measure_longest_s(metric: str, change: LeaderChange, waits: list[Wait]) -> float:
+    """Return the time that a leader change took or, if that is longer, the clients' wait for it."""
+    time = change.election if metric == "election_time" else change.failover
+    return max([time.value, *((wait.to_ns - wait.from_ns) / SECOND for wait in waits)])
 
+
+def _add_delay(facts: Facts, metric: str, value: float, change: LeaderChange, delay_s: float) -> float:
+    """Return what the outages would have cost if a leader change had ended later."""
     # A partitioned leader that serves until its lease ends costs the clients the same in any phase.
     has_kept_serving = 2 * change.downtime_ns < change.to_ns - change.from_ns
     period_s = facts.availability.period_ns / SECOND
