@@ -1,9 +1,10 @@
 """The doubts whether a run has seen what its clients and its store would."""
 
+from collections import defaultdict
 from collections.abc import Iterator
 from math import inf
 
-from analysis.measures.election_time import TIMES_OF_REPLACEMENT
+from analysis.measures.election_time import TIMES_OF_REPLACEMENT, LeaderChange
 from analysis.measures.facts import Facts
 from analysis.measures.late_writes import was_replaced_while_absent
 from analysis.measures.metrics import Metrics
@@ -63,12 +64,12 @@ def _list_unseen_waits_s(facts: Facts) -> Iterator[float]:
     # A new primary may confirm no write. And a leader that kept its role may have served nobody.
     if (facts.start.needs_replicas_to_write and not facts.has_workload) or not facts.leader_changes:
         yield inf
+    changes_by_span = defaultdict[int, list[LeaderChange]](list)
+    for change in facts.leader_changes:
+        for span in facts.history.select_overlapping(change.onset_ns, change.to_ns):
+            changes_by_span[id(span)].append(change)
     for span in facts.unseen_faults:
-        during = [
-            change
-            for change in facts.leader_changes
-            if span.from_ns <= change.to_ns and change.onset_ns <= span.to_ns
-        ]
+        during = changes_by_span[id(span)]
         if not during or span.start.sets_latency:
             from_ns = min([span.from_ns, *(change.onset_ns for change in during)])
             to_ns = max([span.to_ns, *(change.to_ns for change in during)])
