@@ -311,7 +311,7 @@ def many_nodes(rounds: int) -> Iterator[Measurement]:
     isolated = partial(make_cluster, "raft", {"at": "2s", "isolate": "leader"})
     yield from measure_growth("nodes, one is isolated", isolated, 1000, baseline=1.44)
     minority = partial(make_cluster, "raft", {"at": "2s", "crash": "minority", "for": "5s"})
-    yield from measure_growth("nodes, a minority crashes", minority, 200, baseline=0.93)
+    yield from measure_growth("nodes, a minority crashes", minority, 200, baseline=1.04)
 
 
 def memory_of_many_nodes(rounds: int) -> Iterator[Measurement]:
