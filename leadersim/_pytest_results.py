@@ -10,14 +10,16 @@ import re
 import shutil
 import sys
 from collections.abc import Generator, Iterator
-from contextlib import suppress
+from contextlib import nullcontext, suppress
 from dataclasses import replace
+from functools import partial
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
 
 import pytest
 
 from leadersim._run.current_test import RunningTest, current_test
+from leadersim._run.waiting_user import tell_waiting_user
 from sim.shell import find_modules, quoted, split_words
 
 if TYPE_CHECKING:
@@ -34,12 +36,22 @@ EXCUSE = "leadersim_excuse "
 
 @pytest.hookimpl(hookwrapper=True)
 def pytest_runtest_protocol(item: pytest.Item) -> Iterator[None]:
-    """Let `fuzz` know the test that calls it."""
+    """Let `fuzz` know the test that calls it, and let a slow scenario say why it is slow."""
     previous = current_test.set(
         RunningTest(item.nodeid, item.config.rootpath, item.config.getini("pythonpath"))
     )
-    yield
+    with tell_waiting_user.set(partial(_say_now, item)):
+        yield
     current_test.reset(previous)
+
+
+def _say_now(item: pytest.Item, text: str) -> None:
+    """Show a line while the test is still running, although pytest captures its output."""
+    capture = item.config.pluginmanager.getplugin("capturemanager")
+    with capture.global_and_fixture_disabled() if capture else nullcontext():
+        line = defuse(f"leadersim: {item.nodeid}: {text}")
+        sys.stderr.write(f"\n{line}\n")
+        sys.stderr.flush()
 
 
 @pytest.hookimpl(hookwrapper=True)

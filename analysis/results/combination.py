@@ -66,6 +66,7 @@ def combine(parts: Sequence[Result | Sweep], paths: Sequence[Path] = ()) -> Swee
         _results={row.summary: row.results for row in rows if row.results},
         notices=_merge_notices([sweep.notices for sweep in sweeps.values()]),
         _target=max(targets, default=None),
+        _may_grow=any(sweep._may_grow for sweep in sweeps.values()),
     )
 
 

@@ -7,6 +7,7 @@ from analysis.results.gathering import gather
 from analysis.results.result import Result
 from analysis.results.sweep import Sweep
 from analysis.saved import runs, sweeps
+from analysis.saved.missing import read_missing
 from sim.errors import TraceError
 from sim.untrusted.file_kinds import SWEEP_FILE, TRACE_FILE, run_folders
 from sim.untrusted.files import entries
@@ -18,12 +19,13 @@ def read(path: Path, leave_out: Collection[str] = ()) -> Result | Sweep:
         _refuse_runs_below(path)
         saved = sweeps.read(path)
         return Sweep(
-            list(saved.scenarios), saved.planned, saved.scenarios, notices=saved.notices, _target=saved.target
-        )
+            list(saved.scenarios), saved.planned, saved.scenarios, notices=saved.notices,
+            _target=saved.target, _may_grow=saved.may_grow,
+        )  # fmt: skip
     folders = run_folders(path)
     if not folders:
         _refuse_runs_below(path)
-        missing = runs.read_missing(path)
+        missing = read_missing(path)
         return gather([missing]) if missing else read_run(path, leave_out)
     for file in sorted([*path.rglob(SWEEP_FILE), *path.rglob(TRACE_FILE)]):
         if path / file.relative_to(path).parts[0] not in folders:
@@ -31,7 +33,7 @@ def read(path: Path, leave_out: Collection[str] = ()) -> Result | Sweep:
                 f"{path} holds single runs, but also another result in {file.parent}, which would be left "
                 "out; name each of its subfolders instead"
             )
-    return gather([runs.read_missing(folder) or read_run(folder, leave_out) for folder in folders])
+    return gather([read_missing(folder) or read_run(folder, leave_out) for folder in folders])
 
 
 def _refuse_runs_below(path: Path) -> None:
@@ -40,7 +42,7 @@ def _refuse_runs_below(path: Path) -> None:
     A run that the user keeps beside a result, as in the subfolder `worst`, has a name that `run` never gives.
     """
     for folder in entries(path):
-        is_of_command = runs.read_missing(folder) is not None
+        is_of_command = read_missing(folder) is not None
         if not is_of_command and folder.name[-1].isdigit() and (folder / TRACE_FILE).is_file():
             run = read_run(folder)
             seed = run._judgement.first_seed if run._judgement else run.seed

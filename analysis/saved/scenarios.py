@@ -55,3 +55,9 @@ def abbreviate_samples(values: Mapping[str, object]) -> dict[str, object]:
 def _describe_sample(sample: object) -> str:
     text = str(sample)
     return f"{text.count(' ') + 1:,} values ({crc32(text.encode(errors='replace')):08x})"
+
+
+def read_stated_seed(values: Mapping[str, object]) -> int | None:
+    """Return the `seed` among the keys and values of a scenario, if it states one."""
+    seed = values.get("seed")
+    return seed if isinstance(seed, int) else None

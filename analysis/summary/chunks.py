@@ -71,6 +71,14 @@ class Chunk:
         columns = [self.column(table, name) for name in names]
         return (dict(zip(names, values, strict=True)) for values in zip(*columns, strict=True))
 
+    def take(self, runs: int) -> Chunk:
+        """Return the rows of the first runs."""
+        seeds = set(self.column("runs", "seed")[:runs])
+        tables = {}
+        for table in self._tables:
+            tables[table] = [row for row in self.select(table) if row["seed"] in seeds]
+        return Chunk(tables)
+
     def to_arrow(self, table: str) -> pa.Table:
         """Return a table as Arrow columns."""
         return to_arrow(table, self._tables.get(table, ()))

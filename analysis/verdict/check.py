@@ -1,6 +1,6 @@
 """A check, and the verdict that follows from several."""
 
-from collections.abc import Iterable, Mapping, Sequence
+from collections.abc import Collection, Iterable, Mapping, Sequence
 from typing import Literal, NamedTuple
 
 from analysis.verdict.fixes import NO_FIX, Fix
@@ -72,6 +72,11 @@ def verdict_of(checks: Sequence[CheckResult]) -> Status:
     if any(check.is_unsafe for check in checks):
         return "unsafe_as_expected"
     return "pass"
+
+
+def verdict_of_runs(checks: Sequence[CheckResult], verdicts: Collection[str]) -> str:
+    """Return the verdict on several runs, given their merged checks and the verdicts that they have alone."""
+    return "crashed" if "crashed" in verdicts else verdict_of(checks)
 
 
 def rank_of(status: str) -> int:

@@ -1,6 +1,6 @@
 """The checks of many seeds, merged into one for each subject."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Iterable, Iterator, Sequence
 from math import inf
 
 from analysis.confidence import rank
@@ -56,6 +56,11 @@ def allow_for_missing_runs(check: CheckResult) -> CheckResult:
     return check
 
 
+def has_failed_for_good(checks: Iterable[CheckResult]) -> bool:
+    """Return whether one of these checks has failed in a way that no further seed can reverse."""
+    return any(check.outcome == "failed" == allow_for_missing_runs(check).outcome for check in checks)
+
+
 def condense_checks(of_runs: list[CheckResult]) -> list[CheckResult]:
     """Return a few checks that can stand in for these when they are merged with those of further runs.
 
@@ -79,11 +84,11 @@ def rank_check(check: CheckResult) -> tuple[int, bool, float]:
     return OUTCOMES.index(check.outcome), check.observed is None, value
 
 
-def check_percentile(expectation: Expectation, of_runs: Sequence[CheckResult]) -> CheckResult:
+def check_percentile(expectation: Expectation, of_runs: Sequence[CheckResult], made: int = 0) -> CheckResult:
     """Check an expectation on a percentile, given what `check_run` made of it in each run.
 
     Each run contributes the one value that it observed. A run without a value is left out, so runs without a
-    failover cannot make up for slow ones.
+    failover cannot make up for slow ones. `made` is the number of all runs, if some do not count.
     """
     runs = len(of_runs)
     merged = merge_checks(of_runs)
@@ -96,7 +101,7 @@ def check_percentile(expectation: Expectation, of_runs: Sequence[CheckResult]) -
     check = CheckResult(name, "expect", "ok", expectation.text, is_unsafe=merged.is_unsafe, runs=runs)
     if len(measured) < needed:
         fields = {"name": name, "expected": expectation.text, "needed": needed, "measured": len(measured)}
-        too_few = Doubt({}, code="too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, runs)})
+        too_few = Doubt({}, code="too-few-runs", fields=fields, fix={"seeds": 2 * max(needed, runs, made)})
         return leave_unknown(check, too_few)
 
     value = _pick_percentile(expectation, [run.observed or 0 for run in measured])

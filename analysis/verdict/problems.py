@@ -12,6 +12,7 @@ from analysis.verdict.check import EXCEPTION, CheckResult
 from sim.trace.expectation import (
     VIOLATION_PREFIX,
     Expectation,
+    is_about_problem,
 )
 from sim.trace.records import Violated
 from sim.trace.rules import LOST_COMMIT
@@ -69,8 +70,7 @@ def problem_of(metric: str) -> str:
 
 def expects_problem(expectation: Expectation) -> bool:
     """Return whether an expectation asks for a problem or an anomaly, as `stale_writes: ">= 1"` does."""
-    is_problem = bool(problem_of(expectation.metric)) or expectation.metric.startswith(ANOMALY_PREFIX)
-    return is_problem and expectation.demands_presence
+    return is_about_problem(expectation.metric, METRICS) and expectation.demands_presence
 
 
 @cache

@@ -1,8 +1,11 @@
 """A scenario in which the `for` of a fault has a `band`, so that it stands for a part of its incidents."""
 
+from collections.abc import Iterator, Mapping
+from dataclasses import replace
+
 from sim.rng.distributions import Band
 from sim.scenario.model import Scenario
-from sim.trace.expectation import Expectation
+from sim.trace.expectation import Expectation, MetricInfo, is_about_problem
 
 
 def find_band(scenario: Scenario) -> Band | None:
@@ -15,13 +18,24 @@ def needs_whole(condition: Expectation) -> bool:
     return bool(condition.percentile) or condition.limits_share or not condition.is_limit
 
 
-def narrow_to_band[S: Scenario](scenario: S) -> S:
+def narrow_to_band[S: Scenario](scenario: S, metrics: Mapping[str, MetricInfo]) -> S:
     """Return a scenario with a name for its band, and only those conditions that hold for every run."""
     if (band := find_band(scenario)) is None:
         return scenario
     changes = {
         "name": f"{scenario.name}-p{100 * band.low:.10g}",
         "preconditions": (),
-        "expect": tuple(each for each in scenario.expect if each.allows_any or not needs_whole(each)),
+        "expect": tuple(kept for each in scenario.expect for kept in _narrow_condition(each, metrics)),
     }
     return scenario.model_copy(update=changes)
+
+
+def _narrow_condition(condition: Expectation, metrics: Mapping[str, MetricInfo]) -> Iterator[Expectation]:
+    """Yield what a condition asks of every run. A band tolerates a required problem, but need not have it."""
+    metric = condition.metric
+    if condition.demands_presence and is_about_problem(metric, metrics):
+        yield Expectation(metric, ">=", 0, ">= 0")
+        if condition.is_limit and not condition.percentile:
+            yield replace(condition, operator="<=", text=f"<= {condition.text.lstrip('= ')}")
+    elif condition.allows_any or not needs_whole(condition):
+        yield condition
