@@ -4,6 +4,7 @@ from collections.abc import Sequence
 from textwrap import fill
 
 from analysis.compare.dimensions import dimensions
+from analysis.compare.year.table import format_downtime
 from analysis.compare.year.totals import Year
 from analysis.formatting import format_value
 from analysis.render import Block, Column, Paragraph, Section, Table
@@ -25,19 +26,20 @@ def describe_causes(years: Sequence[Year]) -> Section:
     bars = {}
     for number, year in enumerate(years):
         row = [name.text_of[year.first] for name in names]
-        row.append(_format_downtime(year.downtime, year))
+        row.append(format_downtime(year))
         row.append("unknown" if year.gaps else format_value(year.downtime_high, "seconds"))
         for column, cause in enumerate(causes, start=first):
-            time_s = year.downtimes.get(cause, 0)
-            row.append(_format_downtime(time_s, year))
-            bars[number, column] = Bar(time_s)
+            row.append(_format_cause(cause, year))
+            bars[number, column] = Bar(year.downtimes.get(cause, 0))
         rows.append(row)
-    note = "“At most” is the upper 95% confidence limit of the total. It covers the seeds, but not the rates."
+    note = "“At most” is the upper 95% confidence limit of the total. It does not cover the rates."
     blocks: list[Block] = [Table(columns, rows, bars=lambda: bars), Paragraph(note, minor=True)]
     return Section("Downtime by cause", blocks)
 
 
-def _format_downtime(time_s: float, year: Year) -> str:
+def _format_cause(cause: str, year: Year) -> str:
+    time_s = year.downtimes.get(cause, 0)
+    is_lower_bound = year.gaps or any(each.fields["incident"] == cause for each in year.reasons_for_range)
     if not time_s:
-        return "-"
-    return ("≥ " if year.gaps else "") + format_value(time_s, "seconds")
+        return "≥ 0s" if is_lower_bound else "-"
+    return ("≥ " if is_lower_bound else "") + format_value(time_s, "seconds")

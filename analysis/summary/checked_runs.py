@@ -12,7 +12,13 @@ from analysis.summary.findings import (
 )
 from analysis.summary.rows import parse_doubts
 from analysis.summary.runs import Runs
-from analysis.verdict.all_runs import check_stated_seed, complete_checks, merge_runs, select_left_out
+from analysis.verdict.all_runs import (
+    check_stated_seed,
+    complete_checks,
+    is_left_to_bands,
+    merge_runs,
+    select_left_out,
+)
 from analysis.verdict.check import CheckResult, verdict_of_runs
 from analysis.verdict.doubt import Doubt
 from sim.trace.expectation import Expectation
@@ -29,6 +35,9 @@ class CheckedRuns(Runs):
         self.planned_runs = 0  # a sweep sets this, because it may be interrupted
         self.stated_seed: int | None = None  # the `seed` in the scenario, which pins a course of events
         self.counts_every_run = False  # as a sweep before 7.5 did, which keeps its verdict
+        self.defers_to_bands = (
+            False  # whether its runs are too short for its faults, unlike those of its bands
+        )
         self._checks_of_sweep: tuple[CheckResult, ...] = ()
 
     @cached_property
@@ -59,6 +68,8 @@ class CheckedRuns(Runs):
     def checks(self) -> list[CheckResult]:
         """The checks over all runs, the worst first."""
         merged = self.saved_checks or list(self._merge_checks())
+        if self.defers_to_bands:
+            merged = [check for check in merged if not is_left_to_bands(check, self.expect)]
         return complete_checks(merged, self._checks_of_sweep, self.expect, self.runs, self.planned_runs)
 
     def _merge_checks(self) -> Iterator[CheckResult]:

@@ -50,6 +50,19 @@ def merge_runs(
         yield check._replace(is_unsafe=any(each.is_unsafe for each in of_all[subject]))
 
 
+def is_left_to_bands(check: CheckResult, expect: Sequence[Expectation]) -> bool:
+    """Return whether an unknown check of a row that is too short for its faults is decided by its bands.
+
+    They check all that must hold in every run, but no precondition, percentile or share.
+    """
+    if check.outcome != "unknown" or check.kind == "precondition" or check.name == "seed":
+        return False
+    of_whole = [each for each in expect if each.needs_whole and not each.allows_any]
+    if check.kind == "expect":
+        return check.subject not in {(each.name, each.text, "expect") for each in of_whole}
+    return not any(each.is_limit for each in of_whole)  # a doubt with a check of its own may concern those
+
+
 def complete_checks(
     merged: Sequence[CheckResult],
     of_sweep: Sequence[CheckResult],

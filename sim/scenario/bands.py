@@ -13,11 +13,6 @@ def find_band(scenario: Scenario) -> Band | None:
     return next((fault.for_ for fault in scenario.faults if isinstance(fault.for_, Band)), None)
 
 
-def needs_whole(condition: Expectation) -> bool:
-    """Return whether a condition is about the usual incident, so that a single band cannot judge it."""
-    return bool(condition.percentile) or condition.limits_share or not condition.is_limit
-
-
 def narrow_to_band[S: Scenario](scenario: S, metrics: Mapping[str, MetricInfo]) -> S:
     """Return a scenario with a name for its band, and only those conditions that hold for every run."""
     if (band := find_band(scenario)) is None:
@@ -37,5 +32,5 @@ def _narrow_condition(condition: Expectation, metrics: Mapping[str, MetricInfo])
         yield Expectation(metric, ">=", 0, ">= 0")
         if condition.is_limit and not condition.percentile:
             yield replace(condition, operator="<=", text=f"<= {condition.text.lstrip('= ')}")
-    elif condition.allows_any or not needs_whole(condition):
+    elif condition.allows_any or not condition.needs_whole:
         yield condition

@@ -80,7 +80,8 @@ def test_the_same_seeds_have_the_same_verdict_everywhere(values, tmp_path, monke
     Path("folder/other.yaml").write_text("duration: 10ms\nwarm_up: 1s\nprotocol: {name: raft, nodes: 1}")
     Path("year.yaml").write_text(yaml.safe_dump(values | {"occurs": "4/year"}))
     Path("test_it.py").write_text(
-        "def test_plain(simulate): simulate('folder/case.yaml')\ndef test_year(simulate): simulate('year.yaml')"
+        "def test_plain(simulate): simulate('folder/case.yaml')\n"
+        "def test_year(simulate): simulate('year.yaml')"
     )
     case = "folder/case.yaml"
 

@@ -34,8 +34,3 @@ def select_quiet(design: Scenarios) -> list[Summary]:
 def add_column(summary: Summary, column: str) -> float:
     """Return the sum of a column over the runs of a row."""
     return float(sum(summary.values(column).values()))
-
-
-def is_from_before_bands(summary: Summary) -> bool:
-    """Return whether 7.3 saved this incident. It had no bands, and counted no leader changes."""
-    return bool(summary.values("yearly_downtime")) and not summary.values("yearly_incidents")
