@@ -21,6 +21,7 @@ from analysis.summary.excuses import find_excused_violations
 from analysis.verdict.check import OUTCOMES, CheckResult, verdict_of
 from analysis.verdict.doubt import Doubt
 from analysis.verdict.evidence import check_doubt
+from analysis.verdict.limitation_doubts import HARM_NOT_SIMULATED
 from protocols.api import SECOND
 from sim.trace.expectation import VIOLATION_PREFIX, split_percentile
 from sim.trace.records import (
@@ -91,6 +92,9 @@ def explain_check(check: CheckResult, findings: Sequence[Finding], total: int = 
             fields["advice"] = _advise_earlier_fault(check)
         if check.reason == "expectation-undecided":
             fields["reason"] = _explain_undecided(check)
+    if check.reason == HARM_NOT_SIMULATED and check.worst is not None:
+        worst = format_metric(split_percentile(check.name, METRICS)[0], check.worst)
+        fields = {**fields, "advice": f" At worst, {check.name} is {worst}.{fields['advice']}"}
     if total > 1 and check.seed is not None:
         fields = {**fields, "runs": check.runs, "total": total}
     return Finding(check.reason or "expectation-failed", fields, check.seed)
@@ -147,9 +151,12 @@ def format_observation(check: CheckResult) -> str | None:
         return None
     if check.never_recovered:  # a percentage would depend on how long the run has waited
         return "the outage never ended"
-    text = format_metric(split_percentile(check.name, METRICS)[0], check.observed)
+    metric, _ = split_percentile(check.name, METRICS)
+    text = format_metric(metric, check.observed)
     if check.is_lower_bound:
         text = f"> {text}"
+    elif check.worst is not None:
+        text += f" to {format_metric(metric, check.worst)}"
     if check.after_end_s:
         text += f", counting {format_seconds(check.after_end_s)} after the end"
     return text
@@ -495,5 +502,6 @@ def _measure_partitioned_service_ns(facts: Facts) -> int:
 
 def report_limitation(deviation: MetLimitation) -> Finding:
     """Return the warning of one of `RunEnded.deviations`."""
-    fields = {"name": deviation.name, "notice": deviation.warning, "hides": deviation.hides}
+    size = f" That adds at most {format_seconds(deviation.adds_ns / SECOND)}." if deviation.delays else ""
+    fields = {"name": deviation.name, "notice": deviation.warning + size, "hides": deviation.hides}
     return Finding(MODEL_LIMIT, fields)

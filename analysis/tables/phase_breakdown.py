@@ -8,7 +8,7 @@ import pandas as pd
 
 from analysis.measures.columns import series, with_columns
 from analysis.measures.election_time import LeaderChange
-from analysis.measures.timeline import Interval, overlap_ns
+from analysis.measures.timeline import Interval, overlap_ns, unite
 from analysis.results.result import Result
 from analysis.tables.per_run import Source, run_columns, table
 from sim.trace.records import Crashed, FsyncCompleted, Message, Record, SaveStarted
@@ -134,7 +134,7 @@ class DiskWaits:
         waits = [*self._writes.get(node, ())]
         for source in self._senders(node, phase[1]):
             waits += self._writes.get(source, ())
-        return overlap_ns(_union(waits), *phase)
+        return overlap_ns(unite(waits), *phase)
 
     def _senders(self, node: str, at_ns: int) -> list[str]:
         first = bisect_left(self._delivered, at_ns, key=_AT)
@@ -165,13 +165,3 @@ def _count_pending_after(record: Record, before: int) -> int:
     if type(record) is SaveStarted:
         return before + 1
     return max(0, before - record.records) if type(record) is FsyncCompleted else 0
-
-
-def _union(intervals: Sequence[Interval]) -> list[Interval]:
-    merged: list[Interval] = []
-    for since, to in sorted(intervals):
-        if merged and since <= merged[-1][1]:
-            merged[-1] = merged[-1][0], max(merged[-1][1], to)
-        else:
-            merged.append((since, to))
-    return merged

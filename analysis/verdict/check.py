@@ -46,6 +46,7 @@ class CheckResult(NamedTuple):
     is_handover: bool = False  # whether it is the `election_time` of a run that had only planned handovers
     after_end_s: float = 0  # the downtime or split brain after the `duration` that `observed` includes
     never_recovered: bool = False  # whether it is the `availability` of a run whose last outage never ended
+    worst: float | None = None  # what `observed` could be at worst, if it is unknown and that has a bound
 
     @property
     def has_failed_by_waiting(self) -> bool:

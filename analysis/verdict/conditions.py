@@ -10,8 +10,9 @@ from analysis.measures.metrics import Metrics
 from analysis.measures.overrun import add_overrun
 from analysis.measures.waits import measure_untimed_wait_s
 from analysis.verdict.check import CheckResult, Kind
-from analysis.verdict.doubt import Doubt
+from analysis.verdict.doubt import Doubt, without_bound
 from analysis.verdict.fixes import add_requests, combine_fixes, lengthen
+from analysis.verdict.limitation_doubts import HARM_NOT_SIMULATED, offer_shorter_grace
 from analysis.verdict.phase_doubts import SHARED_TIMING
 from analysis.verdict.problems import expects_problem
 from protocols.api import SECOND
@@ -55,7 +56,7 @@ def check_condition(
             check = check._replace(is_handover=False)
             return compare(check, expectation, Observed(wait_s, censored=True), ())
 
-    own = _select_doubts(facts, doubts, expectation, limited)
+    own = _select_doubts(metrics, doubts, expectation, stated)
     if observed is not None:
         observed, after_end_s = add_overrun(facts, name, observed)
         never_recovered = name == "availability" and facts.ends_in_outage and not facts.was_stopped
@@ -71,16 +72,22 @@ def check_condition(
 
 
 def _select_doubts(
-    facts: Facts, doubts: Sequence[Doubt], expectation: Expectation, limited: Sequence[str]
+    metrics: Metrics, doubts: Sequence[Doubt], expectation: Expectation, stated: Sequence[Expectation]
 ) -> list[Doubt]:
     """Return the doubts about a condition that have no check of their own, with fixes that suit its value."""
+    limits = [each for each in stated if each.is_limit]
+    limited = [limit.metric for limit in limits]
     selected = []
     for doubt in doubts:
         # A condition is known before the run, so `leadersim._run.other_phase` has tried other timing.
         if doubt.subject or doubt.code == SHARED_TIMING or not doubt.concerns(expectation.metric, limited):
             continue
-        fix = lengthen(facts, doubt.growth_s * expectation.value) if doubt.growth_s else doubt.fix
-        selected.append(doubt._replace(fix=fix))
+        if doubt.growth_s:
+            selected.append(doubt._replace(fix=lengthen(metrics.facts, doubt.growth_s * expectation.value)))
+        elif doubt.code != HARM_NOT_SIMULATED:
+            selected.append(doubt)
+        elif expectation in limits:  # any other condition asks what the model shows
+            selected.append(offer_shorter_grace(metrics, doubt, expectation))
     return selected
 
 
@@ -97,10 +104,18 @@ def compare(
         if not expectation.is_decided_between(observed.value, doubt.worst[expectation.metric]):
             relevant.append(doubt)
     if relevant:
+        check = check._replace(worst=_find_bound(expectation.metric, relevant))
         return leave_unknown(check, relevant[0]._replace(fix=combine_fixes(doubt.fix for doubt in relevant)))
     if expectation.holds(observed.value):
         return check
     return check._replace(outcome="failed", reason="expectation-failed")
+
+
+def _find_bound(metric: str, doubts: Sequence[Doubt]) -> float | None:
+    """Return the worst value that some doubts allow, or None if one of them has no bound."""
+    values = [doubt.worst[metric] for doubt in doubts]
+    worst = min(values) if metric in HIGHER_IS_BETTER else max(values)
+    return None if worst == without_bound([metric])[metric] else worst
 
 
 def leave_unknown(check: CheckResult, doubt: Doubt) -> CheckResult:

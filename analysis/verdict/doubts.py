@@ -12,7 +12,14 @@ If several doubts leave one check unknown, the first gives the reason.
 from collections.abc import Callable, Iterator
 
 from analysis.measures.metrics import Metrics
-from analysis.verdict import client_doubts, end_doubts, fault_doubts, model_doubts, phase_doubts
+from analysis.verdict import (
+    client_doubts,
+    end_doubts,
+    fault_doubts,
+    limitation_doubts,
+    model_doubts,
+    phase_doubts,
+)
 from analysis.verdict.doubt import Doubt
 
 DOUBTS: dict[str, Callable[[Metrics], Iterator[Doubt]]] = {
@@ -30,7 +37,7 @@ DOUBTS: dict[str, Callable[[Metrics], Iterator[Doubt]]] = {
     "invariants-not-checked": model_doubts.find_unwatched_invariants,
     "guarantee-not-checked": model_doubts.find_unobserved_guarantees,
     "liveness-not-checked": model_doubts.find_skipped_liveness,
-    "harm-not-simulated": model_doubts.find_limitations,
+    "harm-not-simulated": limitation_doubts.find_limitations,
     "latency-not-used": model_doubts.find_unused_latency,
     "reads-not-checked": model_doubts.find_unchecked_reads,
     # Did the run last long enough?

@@ -25,7 +25,7 @@ def combine_fixes(fixes: Iterable[Fix]) -> Fix:
         for path, value in fix.items():
             earlier = combined.setdefault(path, value)
             if isinstance(value, int) and isinstance(earlier, int):
-                combined[path] = max(earlier, value)
+                combined[path] = (min if path.endswith(".grace_period") else max)(earlier, value)
             elif isinstance(value, list) and isinstance(earlier, list):
                 combined[path] = sorted({*earlier, *value})
             elif path == EXPECT_NOT_RECOVERED and value != earlier:

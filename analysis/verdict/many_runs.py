@@ -33,14 +33,15 @@ def merge_checks(of_runs: Sequence[CheckResult]) -> CheckResult:
         counting = [check for check in of_runs if check.outcome == "ok" or not check.one_seed_suffices]
 
     worst = min(counting, key=rank_check)
-    runs = 0
-    fixes = []
-    for check in counting:
-        if check.outcome == worst.outcome:
-            runs += check.runs
-            fixes.append(check.fix)
-    is_unsafe = any(check.is_unsafe for check in of_runs)
-    return worst._replace(runs=runs, is_unsafe=is_unsafe, fix=combine_fixes(fixes))
+    alike = [check for check in counting if check.outcome == worst.outcome]
+    bounds = [check.worst for check in alike if check.worst is not None]
+    farthest = max(bounds, key=lambda bound: abs(bound - (worst.observed or 0)), default=None)
+    return worst._replace(
+        runs=sum(check.runs for check in alike),
+        is_unsafe=any(check.is_unsafe for check in of_runs),
+        fix=combine_fixes(check.fix for check in alike),
+        worst=farthest if len(bounds) == len(alike) else None,
+    )
 
 
 def allow_for_missing_runs(check: CheckResult) -> CheckResult:
@@ -116,13 +117,14 @@ def check_percentile(expectation: Expectation, of_runs: Sequence[CheckResult], m
 
 def _find_percentile_doubts(expectation: Expectation, of_runs: Sequence[CheckResult]) -> Iterator[Doubt]:
     """Yield why a percentile could be worse than it was observed to be."""
-    # A run whose own check is unknown may have had the worst value. Downtimes of 1 s, 2 s and 3 s have a
+    # A run whose own check is unknown may have had its worst value. Downtimes of 1 s, 2 s and 3 s have a
     # median of 2 s, but if the first is uncertain, it could be 3 s. That meets "< 4s", but not "< 2.5s".
     unknown = [run for run in of_runs if run.outcome == "unknown" and run.reason != NOTHING_TO_TIME]
     known = [run.observed for run in of_runs if run.outcome != "unknown" and run.observed is not None]
     if unknown:
         extreme = 0 if expectation.metric in HIGHER_IS_BETTER else inf
-        worst = _pick_percentile(expectation, known + [extreme] * len(unknown))
+        bounds = [extreme if run.worst is None else run.worst for run in unknown]
+        worst = _pick_percentile(expectation, known + bounds)
         first = merge_checks(unknown)
         yield Doubt({expectation.metric: worst}, code=first.reason, fields=first.fields, fix=first.fix)
 

@@ -332,22 +332,22 @@ class Contender:
 class KeyPerNode(Contender):
     """An unsafe recipe in which each node puts its own key, and leads if the key had no previous value.
 
-    The node checks again after every change under the prefix. No other node writes its key, so every node
-    leads. Seen in tutorials that put `/election/<node id>` and inspect the previous value.
+    Otherwise the node checks again after every change under the prefix. No other node writes its key, so
+    every node leads. Seen in tutorials that put `/election/<node id>` and inspect the previous value.
     """
 
     def contend(self) -> Script:
-        """Put this node's key and inspect its previous value, repeating after each change."""
+        """Put this node's key and inspect its previous value, repeating after each change until it leads."""
         key = f"{PREFIX}/{self.host.id}"
         while True:
             # etcd returns the previous value with the put (PrevKv).
             put = Put(key, self.host.id, self.session.lease)
             response: TxnResponse = yield from ask(Txn((), (Get(key), put)))
-            before = response.read_by(0)
-            if self.term is None and all(kv.lease == self.session.lease for kv in before):
-                self.lead(response.revision)
+            if all(kv.lease == self.session.lease for kv in response.read_by(0)):
+                break  # leaders that went on would answer each other's puts for ever
             if (yield Changed(f"{PREFIX}/", response.revision + 1, True)) is None:
                 raise ElectionError("compacted")
+        self.lead(response.revision)
 
 
 class BlindPut(Contender):

@@ -384,7 +384,8 @@ def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> D
         draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
     draft.settings["raft_multiplier"] = draft.optional["raft_multiplier"]
     draft.require(["raft_multiplier", "servers"], "Vault's file does not show which Consul servers it uses")
-    draft.optional["grace_period"] = FileSetting("grace_period", 0, "duration", template)  # only from `--set`
+    for name in ("grace_period", "setup_time"):  # only from `--set`
+        draft.optional[name] = FileSetting(name, 0, "duration", template)
     draft.optional[_TTL_MIN] = FileSetting(_TTL_MIN, lock.TTL_MIN, "duration", template, "assumed")
     draft.verify = _verify_lock
     draft.verifies_early = True  # the rules for the lock need not wait for the values of Consul

@@ -76,6 +76,8 @@ def _start_draft(resource: Resource, name: str, node: ConfigNode) -> Draft:
     # The pods of a ReplicaSet share a name, as do the static pods of several machines.
     draft.cluster = name if resource.kind == "Pod" else node
     draft.count("members", "replicas")
+    if grace := resource.pod["terminationGracePeriodSeconds"]:
+        draft.grace_s = grace.count
     return draft
 
 

@@ -91,8 +91,13 @@ class Lock(Contender):
                 return
             elif reply.ok:
                 self.host.narrate("acquired the lock")
-                self.lead(reply.index)
-                return
+                if not (setup_ns := self.parameters.setup_time):
+                    self.lead(reply.index)
+                    return
+                self.host.narrate("took {lasts_ns} to become active", lasts_ns=setup_ns)
+                yield Sleep(setup_ns)
+                is_refused = False
+                continue  # it leads if it still holds the lock
             is_refused = key.holder is None and not is_refused
 
     def _monitor(self) -> Script:
