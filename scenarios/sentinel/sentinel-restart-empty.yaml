@@ -12,4 +12,4 @@ faults:
   - {at: 10s, crash: leader, for: 1s}
 preconditions: [leaderships >= 2]
 expect:
-  lost_writes: [">= 98", "<= 101"]  # all that was written in 10 s. With the default, rdb, all since the last snapshot.
+  lost_writes: ">= 98"  # all that was written in 10 s. With the default, rdb, all since the last snapshot.

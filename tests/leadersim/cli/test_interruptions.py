@@ -122,7 +122,8 @@ def test_an_interrupted_sweep_counts_its_runs_against_the_plan(
     """Nine of 400 runs finish."""
 
     def nine_runs(plan: SweepPlan, *arguments: Any) -> Iterator[Any]:
-        yield from run_sweep(replace(plan, seeds=range(9)), *arguments[:-1])  # and no further seeds
+        fewer = replace(plan.seeds, counts=dict.fromkeys(plan.seeds.counts, 9))
+        yield from run_sweep(replace(plan, seeds=fewer), *arguments[:-1])  # and no further seeds
         raise KeyboardInterrupt
 
     monkeypatch.setattr("leadersim._cli.sweep_runner.run_sweep", nine_runs)

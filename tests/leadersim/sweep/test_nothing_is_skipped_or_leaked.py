@@ -33,6 +33,6 @@ def test_a_folder_does_not_pass_after_a_command_could_not_write_to_it(tmp_path, 
 
     command = ["run", "leader-crash-2s", "leader-crash-stop", "--seed", "1", "-q", "-o", str(tmp_path)]
     assert status(command) == 0
-    monkeypatch.setattr("analysis.saved.runs.write_text", refuse)
+    monkeypatch.setattr("analysis.saved.missing.write_text", refuse)
     assert status(command) == 2
     assert not any(leadersim.read(folder) for folder in tmp_path.iterdir())
