@@ -10,7 +10,7 @@ from analysis.measures.metrics import Metrics
 from analysis.measures.overrun import add_overrun
 from analysis.measures.waits import measure_untimed_wait_s
 from analysis.verdict.check import CheckResult, Kind
-from analysis.verdict.doubt import Doubt, without_bound
+from analysis.verdict.doubt import Doubt, read_value, without_bound
 from analysis.verdict.fixes import add_requests, combine_fixes, lengthen
 from analysis.verdict.limitation_doubts import HARM_NOT_SIMULATED, offer_shorter_grace
 from analysis.verdict.phase_doubts import SHARED_TIMING
@@ -86,7 +86,8 @@ def _select_doubts(
             selected.append(doubt._replace(fix=lengthen(metrics.facts, doubt.growth_s * expectation.value)))
         elif doubt.code != HARM_NOT_SIMULATED:
             selected.append(doubt)
-        elif expectation in limits:  # any other condition asks what the model shows
+        # A limitation of the model excuses no failure, and hides nothing that a condition requires.
+        elif expectation in limits and expectation.holds(read_value(metrics, expectation.metric)):
             selected.append(offer_shorter_grace(metrics, doubt, expectation))
     return selected
 
