@@ -49,6 +49,7 @@ ADVISORY = "https://www.postgresql.org/docs/15/explicit-locking.html#ADVISORY-LO
 IDLE = "https://www.postgresql.org/docs/15/runtime-config-client.html#GUC-IDLE-SESSION-TIMEOUT"
 ETCD3GW = "https://docs.openstack.org/etcd3gw/latest/usage.html"
 TOOZ = "https://docs.openstack.org/tooz/latest/user/tutorial/lock.html"
+PGLOCK = "https://django-pglock.readthedocs.io/en/stable/advisory/"
 ROWS = (
     Row("redis-py `Lock`", "default: no timeout", "documented.redis_threads", REDIS),
     Row("", "timeout, renewed, and the leader checks the clock", "hardened.redis_threads", REDIS),
@@ -76,6 +77,8 @@ ROWS = (
     Row("", "10 s, and the leader checks the clock", "hardened.etcd3gw_lock", ETCD3GW),
     Row("tooz on etcd", "default: 30 s, heartbeat thread", "documented.tooz_lock", TOOZ),
     Row("", "10 s, and the leader checks the clock", "hardened.tooz_lock", TOOZ),
+    Row("django-pglock", "advisory lock of a session", "documented.pglock_advisory", PGLOCK),
+    Row("", "idle timeout, and the leader checks the clock", "hardened.pglock_advisory", IDLE),
 )
 
 

@@ -223,6 +223,23 @@ FINDS = (
         tracker="We found no report.",
     ),
     Find(
+        name="pglock-with",
+        title="A waiter whose connection breaks enters without the lock",
+        requirements=("django-pglock==1.8.0", "django==6.1.4", "psycopg[binary]==3.3.11"),
+        server="postgres",
+        faulty_line="pglock/core.py:387 in acquire",
+        ends_at=Outcome.TWO_HOLDERS,
+        cases=20,
+        description="`advisory` takes every `OperationalError` for a lock timeout, and then runs its block "
+        "with the value False. Without a `timeout`, the examples of the library do not look at that value, "
+        "because the call waits for the lock. A waiter whose connection breaks, or whose statement is "
+        "cancelled, thus works beside the holder. `fuzz` found this bug.",
+        fix="Raise the error unless the caller has set a timeout. Until then, pass "
+        "`side_effect=pglock.Raise`.",
+        confirmation="On PostgreSQL 15, a waiter enters beside the holder after one reset.",
+        tracker="We found no report.",
+    ),
+    Find(
         name="huey-foreign-release",
         title="A late worker releases its successor's lock",
         requirements=("huey==3.5.6", "redis==8.2.1"),

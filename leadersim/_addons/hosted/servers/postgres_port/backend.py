@@ -120,6 +120,7 @@ class Backend:
         output = self._output
         self._output = b""
         if output:
+            self._connection._end.has_lock = hasattr(self, "session") and self.session.has_lock
             self._connection.sendall(output)
 
     def _start(self) -> bool:

@@ -226,6 +226,11 @@ class SqlSession:
         self._initial = self._settings
         server.sessions[self.pid] = self
 
+    @property
+    def has_lock(self) -> bool:
+        """Whether it holds an advisory lock."""
+        return any(lock.pid == self.pid and lock.granted for lock in self.server.locks.all)
+
     def close(self) -> None:
         """End the session, which releases all of its locks."""
         del self.server.sessions[self.pid]
