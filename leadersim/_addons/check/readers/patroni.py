@@ -191,6 +191,7 @@ def _complete(
     """
     from leadersim._addons.hosted.patroni.config import (  # imported late: few files need it
         Rejected,
+        find_primary_parameter,
         read_config,
     )
 
@@ -222,9 +223,15 @@ def _complete(
     draft.never_promoted = int(tags.get("nofailover", tags.get("failover_priority", 1) <= 0))
     without_store = {key: value for key, value in written.items() if key not in STORES}
     draft.config = json.dumps(without_store, sort_keys=True)
-    parameters = dynamic["postgresql"]["parameters"].keys | tree["postgresql"]["parameters"].keys
-    draft.verify = lambda draft: _verify(draft, ConfigNode(keys=parameters))
+    archive_mode = _find_node(tree, find_primary_parameter(content, "archive_mode"))
+    draft.verify = lambda draft: _verify(draft, archive_mode)
     return draft
+
+
+def _find_node(node: ConfigNode, path: str) -> ConfigNode:
+    for key in path.split("."):
+        node = node[key]
+    return node
 
 
 def _build_file(dynamic: ConfigNode, member: ConfigNode | None) -> ConfigNode:
@@ -250,16 +257,16 @@ def _find_unread_timer(entries: dict[str, ConfigEntry]) -> Location | None:
     return None
 
 
-def _verify(draft: Draft, parameters: ConfigNode) -> None:
+def _verify(draft: Draft, archive_mode: ConfigNode) -> None:
     from leadersim._addons.hosted.patroni import SPEC  # imported late: few files need it
 
     for key, seconds in SPEC.parameters(**{key: draft.values[key] for key in _TIMERS}).timers.items():
         draft.adjust(key, seconds * SECOND)
     # PostgreSQL switches to a new segment when it shuts down, in order to archive the last one.
-    mode = parameters["archive_mode"]
+    is_archiving = _WORDS.get(archive_mode.text.lower()) or archive_mode.text == "always"
     lag = draft.settings["maximum_lag_on_failover"]
-    if (_WORDS.get(mode.text.lower()) or mode.text == "always") and lag.value <= _WAL_SEGMENT:
-        draft.report("wal-archiving", mode.location, setting=lag.spelled(2 * _WAL_SEGMENT))
+    if is_archiving and lag.value <= _WAL_SEGMENT:
+        draft.report("wal-archiving", archive_mode.location, setting=lag.spelled(2 * _WAL_SEGMENT))
 
 
 def _read_setting(draft: Draft, key: str, entry: ConfigEntry | None, usual: FileSetting) -> None:

@@ -8,11 +8,14 @@ and no secret can appear in a trace. The names of the other settings are listed 
 
 import re
 from collections.abc import Callable, Container, Mapping
+from itertools import product
 from typing import Any
 
 import yaml
 
 from leadersim._addons.hosted.patroni.parameters import (
+    POSTGRESQL_SECTIONS,
+    ROLE_SECTIONS,
     STORE_SECTIONS,
     TIMERS,
     PatroniConfig,
@@ -82,7 +85,8 @@ def _synchronous_mode(value: Any) -> str | bool | None:
 
 
 def _synchronous_commit(value: Any) -> str | bool | None:
-    return value if value in ("local", "remote_write", "remote_apply") else _flag(value)
+    word = str(value).lower()
+    return word if word in ("local", "remote_write", "remote_apply") else _flag(value)
 
 
 def _standby_names(value: Any) -> str:
@@ -118,20 +122,22 @@ def _checksums(options: Any) -> tuple[str, ...] | None:
 
 
 Table = Mapping[str, "Callable[[Any], Any] | Table"]
+_PARAMETERS: Table = {
+    "synchronous_commit": _synchronous_commit,
+    "synchronous_standby_names": _standby_names,
+    "wal_log_hints": _flag,
+    **dict.fromkeys(
+        ("wal_sender_timeout", "wal_receiver_timeout", "wal_retrieve_retry_interval"), milliseconds
+    ),
+}
 _POSTGRESQL: Table = {
     "use_pg_rewind": bool,
     "remove_data_directory_on_rewind_failure": bool,
     "remove_data_directory_on_diverged_timelines": bool,
     "use_slots": _flag,
     "pg_ctl_timeout": _integer,
-    "parameters": {
-        "synchronous_commit": _synchronous_commit,
-        "synchronous_standby_names": _standby_names,
-        "wal_log_hints": _flag,
-        **dict.fromkeys(
-            ("wal_sender_timeout", "wal_receiver_timeout", "wal_retrieve_retry_interval"), milliseconds
-        ),
-    },
+    # Patroni itself merges these sections, and rewrites postgresql.conf when a member's role changes.
+    **dict.fromkeys(("parameters", *ROLE_SECTIONS), _PARAMETERS),
 }
 _DYNAMIC: Table = {
     **dict.fromkeys(TIMERS, _seconds),
@@ -257,7 +263,10 @@ def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[st
         is_rest = follows_secret and value is None and read is None
         follows_secret = is_rest or bool(_SECRET.search(str(key)))
         name = path + (key if _is_name(key) and not is_rest else "?")
-        if isinstance(read, Mapping):
+        if read is _PARAMETERS and key in ROLE_SECTIONS and not isinstance(value or {}, Mapping):
+            selected[key] = {}  # Patroni ignores the value, but a local one still hides the dynamic section
+            unused.append(f"{name} (invalid)")
+        elif isinstance(read, Mapping):
             selected[key] = _select(value, read, f"{name}.", unused)
         elif read is None and table is _DYNAMIC and _is_passed_on((key, value)):
             selected[key] = value
@@ -286,6 +295,22 @@ def _postgresql(used: Mapping[str, Any], path: str) -> Any:
     return _at(used, f"bootstrap.dcs.postgresql.{path}") if local is None else local
 
 
+def find_primary_parameter(settings: Mapping[str, Any], name: str) -> str:
+    """Return the path of the value that a parameter of PostgreSQL has on the primary, or "" if it has none.
+
+    The order is that of `Config.build_effective_postgresql_configuration`. A member's own `parameters` are
+    merged with the dynamic ones, whereas its own `parameters_primary` replace the dynamic ones as a whole.
+    """
+    has_own_role_section = "parameters_primary" in (settings.get("postgresql") or ())
+    role_parent = "postgresql" if has_own_role_section else "bootstrap.dcs.postgresql"
+    paths = (
+        f"{role_parent}.parameters_primary.{name}",
+        f"postgresql.parameters.{name}",
+        f"bootstrap.dcs.postgresql.parameters.{name}",
+    )
+    return next((path for path in paths if _at(settings, path) is not None), "")
+
+
 def _refuse_other_clusters(
     document: Mapping[str, Any], used: dict[str, Any], overridden: Container[str]
 ) -> None:
@@ -304,9 +329,11 @@ def _refuse_other_clusters(
 def _drop_standby_names(used: Mapping[str, Any], overridden: Container[str]) -> list[str]:
     """Remove and return the settings that name real members. Only `synchronous_mode` can stand for them."""
     name = "synchronous_standby_names"
-    sections = ("postgresql.parameters", "bootstrap.dcs.postgresql.parameters")
+    sections = map(".".join, product(POSTGRESQL_SECTIONS, ("parameters", *ROLE_SECTIONS)))
     named = [section for section in sections if _at(used, f"{section}.{name}") == "named"]
-    if named and not _at(used, "bootstrap.dcs.synchronous_mode") and "synchronous_mode" not in overridden:
+    is_replaced = bool(_at(used, "bootstrap.dcs.synchronous_mode")) or "synchronous_mode" in overridden
+    # Files that name members only for a role have always loaded, so they are not refused.
+    if not is_replaced and any(section.endswith(".parameters") for section in named):
         raise ValueError(
             f"{name} with the names of members is not simulated; use * for the names, or set "
             "protocol.synchronous_mode"
@@ -350,7 +377,7 @@ def _remarks_on_settings(document: Mapping[str, Any], used: Mapping[str, Any]) -
     for name in _PRIORITIES:
         if isinstance(tag := _at(document, f"tags.{name}"), str) and _flag(tag) is False:
             remarks.append(f"tags.{name} is a string, which Patroni takes as true; remove its quotes")
-    if _postgresql(used, "parameters.synchronous_commit") is False:
+    if _at(used, find_primary_parameter(used, "synchronous_commit")) is False:
         remarks.append("synchronous_commit off is simulated as local; a real crash loses more commits")
     return remarks
 

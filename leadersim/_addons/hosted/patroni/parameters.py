@@ -15,6 +15,11 @@ from protocols.products.etcd.parameters import EtcdParameters
 TIMERS = ("ttl", "loop_wait", "retry_timeout")
 STORES = ("etcd", "zookeeper")
 STORE_SECTIONS = ("consul", "etcd", "etcd3", "exhibitor", "kubernetes", "raft", "zookeeper")
+POSTGRESQL_SECTIONS = ("postgresql", "bootstrap.dcs.postgresql")
+"""The paths of a member's own settings of PostgreSQL, and of the dynamic ones."""
+ROLES = ("primary", "replica", "standby_leader")
+ROLE_SECTIONS = tuple(f"parameters_{role}" for role in ROLES)
+"""The sections under `postgresql` that override `parameters` while a member has that role."""
 SYNCHRONOUS_MODES = ("false", "true", "quorum")
 _LAG_LIMIT_MIN = 1_000_000
 """About the default of `maximum_lag_on_failover`, in bytes."""
