@@ -186,6 +186,8 @@ class Postgres:
         moved = any(old[name] != self.settings[name] for name in ("primary_conninfo", "primary_slot_name"))
         if self.is_standby and not self._is_promoting and (moved or self.receiver.connection is None):
             self.receiver.connect()
+        if old["wal_sender_timeout"] != self.settings["wal_sender_timeout"]:
+            self.senders.send_keepalives()
         self._confirm()
 
     def promote(self) -> bool:

@@ -38,10 +38,12 @@ class Wal:
     """The WAL up to `position`. Without new WAL, it is a keepalive.
 
     A real standby reports every flush. To save messages, this one does so only if the sender `waits` for it,
-    and otherwise once in a second.
+    and otherwise once in a second. A real sender asks for a reply after half of its `wal_sender_timeout`.
+    This one tells the standby that timeout, which may differ from the standby's own.
     """
 
     position: Position
+    sender_timeout_ns: int
     waits: bool = False
 
     label = "stream WAL"
@@ -117,6 +119,10 @@ class WalSenders:
         self._sent = self._database.position
         self._lag = Delay(host, new_timer, "walsender", lag_ns, self._send)
 
+    @property
+    def _timeout_ns(self) -> int:
+        return self._settings.duration("wal_sender_timeout")
+
     def send(self, position: Position, is_standby: bool) -> None:
         """Send the WAL up to `position`. The replication lag applies only to what a primary has written."""
         if is_standby and not self._lag.pending:
@@ -133,9 +139,14 @@ class WalSenders:
 
     def _send(self, position: Position) -> None:
         self._sent = position
-        wal = Wal(position, self.is_stopping or bool(self._settings["synchronous_standby_names"]))
+        waits = self.is_stopping or bool(self._settings["synchronous_standby_names"])
+        wal = Wal(position, self._timeout_ns, waits)
         for sender in self.by_name.values():
             sender.connection.send(wal)
+
+    def send_keepalives(self) -> None:
+        """Tell the standbys the present `wal_sender_timeout`."""
+        self._send(self._sent)
 
     def on_start(self, connection: Connection, request: StartReplication) -> None:
         """Accept a standby, unless its slot is missing or it has WAL that this server lacks."""
@@ -147,7 +158,7 @@ class WalSenders:
             self._connections.close(old.connection)
         offset = request.position.offset
         self.by_name[connection.peer] = WalSender(connection, request.slot, offset, offset)
-        connection.send(Wal(self._sent))
+        connection.send(Wal(self._sent, self._timeout_ns))
 
     def on_status(self, connection: Connection, status: StandbyStatus) -> None:
         """Note how far a standby has got."""
@@ -158,11 +169,11 @@ class WalSenders:
             if sender.slot:
                 self._database.slots[sender.slot] = status.flushed
             if status.wants_reply:
-                connection.send(Wal(self._sent))
+                connection.send(Wal(self._sent, self._timeout_ns))
 
     def tick(self) -> None:
         """End the walsenders whose connection has ended, or has been silent for `wal_sender_timeout`."""
-        timeout_ns = self._settings.duration("wal_sender_timeout")
+        timeout_ns = self._timeout_ns
         for name, sender in list(self.by_name.items()):
             if 0 < timeout_ns <= self._host.now() - sender.connection.heard_at:
                 self._connections.close(sender.connection)
@@ -228,6 +239,7 @@ class WalReceiver:
         self._reported = (0, 0)
         self._attempted_at_ns: int | None = None
         self._reported_at_ns = self._replayed = 0
+        self._sender_timeout_ns = 0
         self._retry = new_timer("walreceiver", self.connect)
         self._replay = Delay(host, new_timer, "replay", lag_ns, self._on_replayed)
 
@@ -278,6 +290,7 @@ class WalReceiver:
         """Flush new WAL, and report that."""
         was_accepted = self._is_accepted
         self._is_accepted = True
+        self._sender_timeout_ns = wal.sender_timeout_ns
         new = wal.position
         old = self._database.position
         if self.connection is not None and (not was_accepted or new.history[-1] != old.history[-1]):
@@ -305,9 +318,8 @@ class WalReceiver:
         """Report to an idle source, and give up one that has been silent for `wal_receiver_timeout`."""
         if self.connection is None:
             return
-        timeouts = ("wal_receiver_timeout", "wal_sender_timeout")
         now_ns = self._host.now()
-        limits = [self._settings.duration(name) for name in timeouts]
+        limits = self._settings.duration("wal_receiver_timeout"), self._sender_timeout_ns
         # Either side asks for a reply after half of its timeout. Here the standby does so for both.
         interval_ns = min(STATUS_INTERVAL_NS, *(limit // 2 or STATUS_INTERVAL_NS for limit in limits))
         if 0 < limits[0] <= now_ns - self.connection.heard_at:

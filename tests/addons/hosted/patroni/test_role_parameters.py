@@ -8,6 +8,7 @@ import pytest
 
 from leadersim import run
 from leadersim._addons.hosted.patroni.config import read_config
+from sim.trace.records import LeaderKnown
 from tests.addons.check.database_forms import MEMBER
 from tests.addons.check.support import check, list_codes
 from tests.addons.hosted.patroni.support import SHORT, needs_patroni, patroni_scenario
@@ -68,3 +69,14 @@ def test_check_warns_of_wal_archiving_on_the_primary(tmp_path: Path, role: str, 
     files = {str(tmp_path / "patroni.yml"): f"{MEMBER}bootstrap: {{dcs: {{postgresql: {postgresql}}}}}"}
 
     assert ("wal-archiving" in list_codes(check(files, "members=3", "servers=3"))) == is_reported
+
+
+@needs_patroni
+@pytest.mark.slow
+def test_an_idle_standby_answers_within_the_wal_sender_timeout_of_the_primary() -> None:
+    """By its own timeouts, it would report only every 10 s, and the primary would disconnect it."""
+    config = make_file({"parameters_primary": {"wal_sender_timeout": "3s"}}, {})
+    result = run(small(duration="15s", workload={"rate": "1/h"}, config=config), seed=1)
+    connections = [record for record in result.records if type(record) is LeaderKnown]
+
+    assert len(connections) == 1
