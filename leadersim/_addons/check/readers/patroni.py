@@ -221,11 +221,28 @@ def _complete(
         if member and tags.get(tag):
             draft.report("member-tagged", member["tags"][tag].location, tag=tag)
     draft.never_promoted = int(tags.get("nofailover", tags.get("failover_priority", 1) <= 0))
+    if dropped := _list_dropped(written.pop("dropped_settings", []), tree):
+        written["dropped_settings"] = dropped
     without_store = {key: value for key, value in written.items() if key not in STORES}
     draft.config = json.dumps(without_store, sort_keys=True)
     archive_mode = _find_node(tree, find_primary_parameter(content, "archive_mode"))
     draft.verify = lambda draft: _verify(draft, archive_mode)
     return draft
+
+
+def _list_dropped(names: list[str], tree: ConfigNode) -> list[str]:
+    """Correct the protocol's list of the dropped settings that could hide a problem.
+
+    `_read_setting` has dealt with those of `DEFAULTS`. The protocol's reader cannot tell a template from an
+    empty section, so it misses the sections that are templates.
+    """
+    handled = {f"bootstrap.dcs.{key}" for key in (*DEFAULTS, "master_start_timeout")}
+    dropped = [name for name in names if name not in handled]
+    for section in ("postgresql", "bootstrap.dcs.postgresql"):
+        for suffix in ("", ".parameters", ".parameters_primary", ".parameters_replica", ".recovery_conf"):
+            if _is_template(_find_node(tree, section + suffix)):
+                dropped.append(section + suffix)
+    return dropped
 
 
 def _find_node(node: ConfigNode, path: str) -> ConfigNode:

@@ -3,7 +3,8 @@
 The file is untrusted and holds passwords. Only the settings in the tables below are taken from it, each as a
 number, a flag or one of a few words. So is any other number or flag directly under bootstrap.dcs, where new
 releases add the settings of a failover. Patroni never sees the rest, so no script can run, no path is opened
-and no secret can appear in a trace. The names of the other settings are listed in a notice.
+and no secret can appear in a trace. The names of the other settings are listed in a notice, and those that
+`dropped` does not know to be harmless make a pass inconclusive.
 """
 
 import re
@@ -13,6 +14,7 @@ from typing import Any
 
 import yaml
 
+from leadersim._addons.hosted.patroni.dropped import BLOCKING_SCRIPTS, DroppedSetting, find_harmful
 from leadersim._addons.hosted.patroni.parameters import (
     POSTGRESQL_SECTIONS,
     ROLE_SECTIONS,
@@ -35,7 +37,6 @@ SCOPE = "simulated"
 LEADER_KEY = f"/service/{SCOPE}/leader"
 """The lock of the primary, in Patroni's default namespace."""
 _REQUIRED = ("scope", "restapi.listen", "postgresql.listen", "postgresql.data_dir")
-_BLOCKING_SCRIPTS = ("postgresql.pre_promote", "postgresql.before_stop")
 _SECONDS_MAX = 86_400
 _PRIORITIES = {"nofailover": "failover_priority", "nosync": "sync_priority"}
 _QUOTED = re.compile(r""" *('(?:\\.|[^'\\])*'|"(?:\\.|[^"\\])*")""")
@@ -121,6 +122,12 @@ def _checksums(options: Any) -> tuple[str, ...] | None:
     return ("data-checksums",) if isinstance(options, list | tuple) and "data-checksums" in options else None
 
 
+def _setting_names(names: Any) -> list[str] | None:
+    if not isinstance(names, list | tuple):
+        return None
+    return [name for name in names if isinstance(name, str) and name.isprintable()]
+
+
 Table = Mapping[str, "Callable[[Any], Any] | Table"]
 _PARAMETERS: Table = {
     "synchronous_commit": _synchronous_commit,
@@ -155,6 +162,7 @@ _FILE: Table = {
     "postgresql": {key: read for key, read in _POSTGRESQL.items() if key != "use_slots"},
     "watchdog": {"mode": _watchdog_mode, "safety_margin": _integer},
     "blocking_scripts": _flag,  # only a saved scenario has this, in place of the scripts themselves
+    "dropped_settings": _setting_names,  # likewise
     "tags": dict.fromkeys(_PRIORITIES, _tag) | dict.fromkeys(_PRIORITIES.values(), _integer),
 }
 
@@ -187,14 +195,20 @@ def read_config(
             raise ValueError("found none of Patroni's settings, expected a patroni.yml")
         document = {"bootstrap": {"dcs": document}}
 
-    unused: list[str] = []
+    unused: list[DroppedSetting] = []
     used = _select(document, _FILE, "", unused)
     _refuse_other_clusters(document, used, overridden)
-    unused += _drop_standby_names(used, overridden)
+    standby_names = _drop_standby_names(used, overridden)
+    harmful = _list_harmful(document, used, unused, overridden)
+    if not _replaces_standby_names(used, overridden):
+        harmful += [setting.name for setting in standby_names]
+    if harmful:  # a saved scenario also has the names from the original file
+        used["dropped_settings"] = list(dict.fromkeys([*used.get("dropped_settings", ()), *harmful]))
+    unused += standby_names
     tags = _find_effective_tags(used.pop("tags", {}))
     if tags:
         used["tags"] = tags
-    if any(name.endswith(_BLOCKING_SCRIPTS) for name in unused):
+    if any(setting.section in POSTGRESQL_SECTIONS and setting.key in BLOCKING_SCRIPTS for setting in unused):
         used["blocking_scripts"] = True
 
     notices = []
@@ -251,10 +265,10 @@ def _is_name(key: Any) -> bool:
     return isinstance(key, str) and bool(re.fullmatch(r"[\w.-]{1,63}", key))
 
 
-def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[str, Any]:
-    """Return the settings of `section` that `table` lists, and add the names of the others to `unused`."""
+def _select(section: Any, table: Table, path: str, unused: list[DroppedSetting]) -> dict[str, Any]:
+    """Return the settings of `section` that `table` lists, and add the others to `unused`."""
     if not isinstance(section or {}, Mapping):
-        raise Rejected(f"Patroni rejects the file: {path[:-1]} is not a dictionary")
+        raise Rejected(f"Patroni rejects the file: {path} is not a dictionary")
     selected: dict[str, Any] = {}
     follows_secret = False
     for key, value in (section or {}).items():
@@ -262,24 +276,24 @@ def _select(section: Any, table: Table, path: str, unused: list[str]) -> dict[st
         # In `{password: a,b}`, the rest of the password is a key without a value.
         is_rest = follows_secret and value is None and read is None
         follows_secret = is_rest or bool(_SECRET.search(str(key)))
-        name = path + (key if _is_name(key) and not is_rest else "?")
+        setting = DroppedSetting(path, key if _is_name(key) and not is_rest else "?", value)
         if read is _PARAMETERS and key in ROLE_SECTIONS and not isinstance(value or {}, Mapping):
             selected[key] = {}  # Patroni ignores the value, but a local one still hides the dynamic section
-            unused.append(f"{name} (invalid)")
+            unused.append(setting._replace(is_invalid=True))
         elif isinstance(read, Mapping):
-            selected[key] = _select(value, read, f"{name}.", unused)
+            selected[key] = _select(value, read, setting.name, unused)
         elif read is None and table is _DYNAMIC and _is_passed_on((key, value)):
             selected[key] = value
         elif read is None:
-            unused.append(name)
+            unused.append(setting)
         else:
             try:
-                selected[key] = read(value if read is _checksums else _abridge(value))
+                selected[key] = read(value if read in (_checksums, _setting_names) else _abridge(value))
             except ValueError as error:
-                raise type(error)(f"{name}: {error}") from None
+                raise type(error)(f"{setting.name}: {error}") from None
             if selected[key] is None:
                 del selected[key]
-                unused.append(name if read is _checksums else f"{name} (invalid)")
+                unused.append(setting._replace(is_invalid=read is not _checksums))
     return selected
 
 
@@ -326,21 +340,57 @@ def _refuse_other_clusters(
         )
 
 
-def _drop_standby_names(used: Mapping[str, Any], overridden: Container[str]) -> list[str]:
+def _replaces_standby_names(used: Mapping[str, Any], overridden: Container[str]) -> bool:
+    return bool(_at(used, "bootstrap.dcs.synchronous_mode")) or "synchronous_mode" in overridden
+
+
+def _drop_standby_names(used: Mapping[str, Any], overridden: Container[str]) -> list[DroppedSetting]:
     """Remove and return the settings that name real members. Only `synchronous_mode` can stand for them."""
     name = "synchronous_standby_names"
     sections = map(".".join, product(POSTGRESQL_SECTIONS, ("parameters", *ROLE_SECTIONS)))
     named = [section for section in sections if _at(used, f"{section}.{name}") == "named"]
-    is_replaced = bool(_at(used, "bootstrap.dcs.synchronous_mode")) or "synchronous_mode" in overridden
-    # Files that name members only for a role have always loaded, so they are not refused.
-    if not is_replaced and any(section.endswith(".parameters") for section in named):
+    # Files that name members only for a role have always loaded, so they are inconclusive instead.
+    is_for_all_roles = any(section.endswith(".parameters") for section in named)
+    if is_for_all_roles and not _replaces_standby_names(used, overridden):
         raise ValueError(
             f"{name} with the names of members is not simulated; use * for the names, or set "
             "protocol.synchronous_mode"
         )
-    for section in named:
-        del _at(used, section)[name]
-    return [f"{section}.{name}" for section in named]
+    return [DroppedSetting(section, name, _at(used, section).pop(name)) for section in named]
+
+
+def _list_harmful(
+    document: Mapping[str, Any],
+    used: Mapping[str, Any],
+    unused: list[DroppedSetting],
+    overridden: Container[str],
+) -> list[str]:
+    """Return the names of the settings whose absence from the simulation could hide a problem."""
+    # Under `postgresql`, Patroni itself ignores the keys of the dynamic configuration, and a local use_slots.
+    harmless_keys = {*_DYNAMIC, "use_slots", *_list_replica_methods(document)}
+    # Beside `tags` or `watchdog`, a dynamic configuration is read as a member's file, and so is dropped.
+    has_dynamic_keys = not document.keys().isdisjoint(_DYNAMIC.keys() - {"postgresql"})
+    is_mixed = has_dynamic_keys and document.keys().isdisjoint({"scope", "restapi", "bootstrap"})
+    names: list[str] = []
+    for setting in unused:
+        if setting.section == "bootstrap.dcs" and setting.is_invalid and setting.key in overridden:
+            continue
+        if is_mixed and not setting.section:
+            names.append(setting.name)
+        names += find_harmful(setting, _PARAMETERS, harmless_keys)
+    # The model keeps the value, but not its risk: a crash loses the commits that were not yet flushed.
+    synchronous_commit = find_primary_parameter(used, "synchronous_commit")
+    if _at(used, synchronous_commit) is False:
+        names.append(synchronous_commit)
+    return names
+
+
+def _list_replica_methods(document: Mapping[str, Any]) -> list[str]:
+    """Return the user's ways to copy a standby, each of which may have a section under `postgresql`."""
+    methods: list[str] = []
+    for section, key in product(POSTGRESQL_SECTIONS, ("create_replica_methods", "create_replica_method")):
+        methods += _setting_names(_at(document, f"{section}.{key}")) or ()
+    return methods
 
 
 def _find_effective_tags(tags: Mapping[str, Any]) -> dict[str, Any]:
@@ -382,9 +432,10 @@ def _remarks_on_settings(document: Mapping[str, Any], used: Mapping[str, Any]) -
     return remarks
 
 
-def _remarks_on_unused(names: list[str], is_dynamic: bool) -> list[str]:
-    if not names:
+def _remarks_on_unused(unused: list[DroppedSetting], is_dynamic: bool) -> list[str]:
+    if not unused:
         return []
+    names = [f"{setting.name} (invalid)" if setting.is_invalid else setting.name for setting in unused]
     place = "directly under bootstrap.dcs"
     if is_dynamic:
         place = "at the top level"

@@ -171,6 +171,11 @@ class PatroniParameters:
         return bool(self.config and self.config.written.get("blocking_scripts"))
 
     @property
+    def has_dropped_settings(self) -> bool:
+        """Whether the file has a setting that is not simulated, and is not known to be harmless."""
+        return bool(self.config and self.config.written.get("dropped_settings"))
+
+    @property
     def timers(self) -> dict[str, int]:
         """The values of `ttl`, `loop_wait` and `retry_timeout` that Patroni uses, in seconds.
 
@@ -249,6 +254,10 @@ def notices(parameters: PatroniParameters) -> Iterator[str]:
     """Yield what the simulation leaves out of the file."""
     written = parameters.config.written if parameters.config else {}
     yield from (f"config: {line}" for line in written.get("notices", ()))
+    if parameters.has_dropped_settings:
+        # The output of `patronictl show-config` has no bootstrap.dcs, and the rest of a path fits both forms.
+        names = (name.removeprefix("bootstrap.dcs.") for name in written["dropped_settings"])
+        yield f"config: not simulated, and not known to be harmless: {', '.join(dict.fromkeys(names))}"
     if "tags" in written:
         yield f"config: the tags ({', '.join(written['tags'])}) are given to n{parameters.nodes} only"
     if written.get("watchdog", {}).get("mode") == "automatic" and not parameters.watchdog:
