@@ -53,8 +53,9 @@ def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
     # The output of `patronictl show-config` completes the files of its cluster, if it is clear which that is.
     live = shown.pop() if len(shown) == len(clusters) == 1 else None
     for files in clusters.values():
-        for document in files:
-            draft = _read_member(document, files, live)
+        drafts = [_read_member(document, files, live) for document in files]
+        _compare_members([draft for draft in drafts if draft.config])
+        for document, draft in zip(files, drafts, strict=True):
             is_beside_scope = any(file.root["scope"] for file in members if file.folder == document.folder)
             if is_beside_scope and not document.root["scope"]:
                 reason = (
@@ -150,6 +151,32 @@ def _read_member(
         reason = "this file is read as `patronictl show-config` prints it, but lacks a timer of bootstrap.dcs"
         draft.require([key for key in dropped if key in draft.settings], reason, live.location)
     return draft
+
+
+def _compare_members(drafts: list[Draft]) -> None:
+    """Keep the settings of the other members from going unnoticed, because only one file is simulated."""
+    configs = [json.loads(draft.config) for draft in drafts]
+    dropped = set[str]().union(*(config.get("dropped_settings", ()) for config in configs))
+    for draft, config in zip(drafts, configs, strict=True):
+        if dropped:
+            draft.config = json.dumps(config | {"dropped_settings": sorted(dropped)}, sort_keys=True)
+        usual = _merge_parameters(configs[0])
+        for section, parameters in _merge_parameters(config).items():
+            if parameters != usual[section]:
+                setting = f"postgresql.{section}: {json.dumps(parameters)}"
+                draft.report(
+                    "members-differ", draft.location, setting=setting, usual=json.dumps(usual[section])
+                )
+
+
+def _merge_parameters(config: dict[str, Any]) -> dict[str, dict[str, object]]:
+    """Return a member's sections of parameters. Its own section for a role replaces the dynamic one."""
+    dynamic = config.get("bootstrap", {}).get("dcs", {}).get("postgresql", {})
+    own = config.get("postgresql", {})
+    merged = {"parameters": dynamic.get("parameters", {}) | own.get("parameters", {})}
+    for section in ("parameters_primary", "parameters_replica"):
+        merged[section] = (dynamic | own).get(section, {})
+    return merged
 
 
 def _find_store(member: ConfigNode) -> str:

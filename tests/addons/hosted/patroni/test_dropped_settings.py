@@ -162,3 +162,11 @@ def test_check_drops_a_template_that_it_cannot_ask_for(
     (election,) = written(tmp_path, f"{MEMBER}bootstrap: {{dcs: {dynamic}}}").elections
 
     assert json.loads(election.config).get("dropped_settings", []) == dropped
+
+
+def test_check_counts_the_dropped_settings_of_every_member(tmp_path: Path) -> None:
+    first = MEMBER + "bootstrap: {dcs: {ttl: 30}}"
+    second = first.replace("data_dir: /d", "data_dir: /d, parameters: {fsync: off}")
+    (election,) = written(tmp_path, first, second).elections
+
+    assert json.loads(election.config)["dropped_settings"] == ["postgresql.parameters.fsync"]

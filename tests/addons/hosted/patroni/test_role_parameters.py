@@ -10,7 +10,7 @@ from leadersim import run
 from leadersim._addons.hosted.patroni.config import read_config
 from sim.trace.records import LeaderKnown
 from tests.addons.check.database_forms import MEMBER
-from tests.addons.check.support import check, list_codes
+from tests.addons.check.support import check, codes, list_codes, written
 from tests.addons.hosted.patroni.support import SHORT, needs_patroni, patroni_scenario
 
 LOCAL = {"synchronous_commit": "local"}
@@ -50,16 +50,16 @@ def test_the_parameters_of_each_role_reach_patroni(role: str) -> None:
     given = {section: {"synchronous_commit": "LOCAL", "wal_receiver_timeout": "2s", "work_mem": "8MB"}}
     used = {section: {"synchronous_commit": "local", "wal_receiver_timeout": 2000}}
 
-    written = read_config(make_file(given, given))["config"].written
+    selected = read_config(make_file(given, given))["config"].written
 
-    assert written["postgresql"] == written["bootstrap"]["dcs"]["postgresql"] == used
+    assert selected["postgresql"] == selected["bootstrap"]["dcs"]["postgresql"] == used
 
 
 @pytest.mark.parametrize("content", ["text", ["a list"], {"synchronous_standby_names": "db2"}])
 def test_a_role_whose_parameters_cannot_be_used_does_not_refuse_the_file(content: object) -> None:
-    written = read_config(make_file({}, {"parameters_primary": content}))["config"].written
+    selected = read_config(make_file({}, {"parameters_primary": content}))["config"].written
 
-    assert written["postgresql"] == {"parameters_primary": {}}
+    assert selected["postgresql"] == {"parameters_primary": {}}
 
 
 @pytest.mark.slow
@@ -80,3 +80,18 @@ def test_an_idle_standby_answers_within_the_wal_sender_timeout_of_the_primary() 
     connections = [record for record in result.records if type(record) is LeaderKnown]
 
     assert len(connections) == 1
+
+
+@pytest.mark.parametrize(
+    ("own", "differs"),
+    [
+        ("parameters_primary: {synchronous_commit: local}", True),
+        ("parameters: {synchronous_commit: local}", True),
+        ("parameters_primary: {work_mem: 8MB}", False),
+    ],
+)
+def test_check_reports_a_member_with_other_parameters(tmp_path: Path, own: str, differs: bool) -> None:
+    first = MEMBER + "bootstrap: {dcs: {ttl: 30}}"
+    second = first.replace("data_dir: /d", f"data_dir: /d, {own}")
+
+    assert ("members-differ" in codes(written(tmp_path, first, second))) == differs
