@@ -1,18 +1,20 @@
-"""Whether the known limitations of a model leave a requirement undecided that its figures meet."""
+"""Where the real system can be worse than the figures of a check, which then does not pass."""
 
-from collections.abc import Iterator, Sequence
+from collections.abc import Container, Iterator, Sequence
+from dataclasses import replace
 
 from analysis.formatting import format_seconds
 from analysis.grouping import group_by
+from analysis.render.finding import MODEL_LIMIT
 from analysis.verdict.limitation_doubts import would_matter
 from leadersim._addons.check.deployment import Deployment
-from leadersim._addons.check.election import ACCEPT, FileFinding
+from leadersim._addons.check.election import FileFinding, write_accept
 from leadersim._addons.check.measurements import Measurement
 from leadersim._addons.check.requirements import Requirement
-from leadersim._addons.check.systems.base import TIMES
+from leadersim._addons.check.systems.base import TIMES, FigureName
+from leadersim._addons.check.systems.coordination import LeaseSystem
 from protocols.api import SECOND
 from sim import accuracy
-from sim.interface import Argument
 from sim.trace.records import MetLimitation
 
 _METRICS = {
@@ -23,6 +25,38 @@ _METRICS = {
     "lost_write_period": "lost_write_period",
 }
 """The metric of a run that a group of figures is about. All other groups are about downtime."""
+_OF_THE_FILES = ("other-dcs", "dropped-settings", "blocking-scripts")
+"""The limitations by which something else was simulated than the user's files say."""
+
+
+def report_deviation(deployment: Deployment, met: MetLimitation) -> FileFinding:
+    """Return the finding of a limitation that the runs behind the main figures have met."""
+    fields = {"name": met.name, "notice": met.warning}
+    if met.name in _OF_THE_FILES and met.name not in deployment.election.options.accepted:
+        return deployment.finding("setting-beyond-model", **fields, accept=write_accept(met.name))
+    return deployment.finding(MODEL_LIMIT, **fields, hides=met.hides)
+
+
+def apply_accept(finding: FileFinding, accepted: Container[object]) -> FileFinding:
+    """Return a finding about a setting as a mere warning, if the user has accepted it."""
+    if "accept" not in finding.fields or finding.fields["name"] not in accepted:
+        return finding
+    notice = finding.fields.get("notice") or "The results assume that the members sync their logs."
+    return replace(finding, code=MODEL_LIMIT, fields={"name": finding.fields["name"], "notice": notice})
+
+
+def explain_uncovered(deployment: Deployment, figure: FigureName) -> str:
+    """Return why the runs leave out a part of what a figure stands for, unless the user has accepted that."""
+    system = deployment.system
+    election = deployment.election
+    covers_stop = "graceful_stop" in figure or figure == ("outage", "any")
+    if figure.group == "failover_time" and isinstance(system, LeaseSystem) and not system.has_standby:
+        name, reason = "no-standby", "With one replica, nobody takes over if the machine dies. Run two"
+    elif covers_stop and any(finding.code == "wal-archiving" for finding in election.findings):
+        name, reason = "wal-archiving", "WAL archiving can prevent this failover. Raise the limit on the lag"
+    else:
+        return ""
+    return "" if name in election.options.accepted else f"{reason}, or pass {write_accept(name)}."
 
 
 def doubt_requirement(deployment: Deployment, met: Requirement, behind: Measurement) -> Iterator[FileFinding]:
@@ -43,7 +77,7 @@ def doubt_requirement(deployment: Deployment, met: Requirement, behind: Measurem
             size = f" At worst, it is {format_seconds(worst_s)}."
             if any(delay.grace_ns for delay in of_runs[0].delays):
                 size += f" That includes {grace_s}s until the process is killed."
-        accept = Argument.SETTINGS.given(ACCEPT + name)
+        accept = write_accept(name)
         yield deployment.finding(
             "requirement-beyond-model", requirement=str(met), name=name, hides=hides, size=size, accept=accept
         )

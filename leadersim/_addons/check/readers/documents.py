@@ -32,6 +32,15 @@ KEYED = "{name}: {value}"
 
 # Consul evaluates `{{ GetPrivateIP }}` itself.
 _TEMPLATE = re.compile(r"(?m)^\$|^[^#\n]*(\{\{(?! *Get)|\{%|<%|%\{~? *(if|for) )")
+IS_SCRIPT = "scripts and systemd units cannot be read"
+USUAL_VALUES = {
+    "kubernetes": {"members": "2"},
+    **{system: {"members": "3"} for system in ("etcd", "consul", "nomad", "vault")},
+    "zookeeper": {"members": "3", "init_limit": "10", "sync_limit": "5"},
+    "patroni": {"members": "3", "servers": "3"},
+    "sentinel": {"members": "3", "replicas": "2", "quorum": "2"},
+}
+"""Examples of the values without which a system cannot be checked."""
 _SCRIPT = re.compile(r"(?m)\A#!|^(ExecStart=|FROM |[ \t]*(sudo )?(cat|tee|echo|printf|sed) )")
 _VARIABLE = re.compile(r"\$\{[^{}\n]*\}|\$\w+")
 _YAML = re.compile(r"""---|%YAML|- |\{\s*($|["}])|\[\s*($|\{)|(\{\s*)?["']?[\w./-]+["']?:(\s|$)""")
@@ -204,17 +213,18 @@ def printable_path(path: str) -> str:
     return re.sub(r"[^\w./ <>@+-]", "?", Path(path).as_posix())
 
 
-def suggest_system(system: str = "SYSTEM") -> str:
+def suggest_system(system: str = "etcd") -> str:
     """Return what to do about input that is not read."""
-    return f"pass the product's own configuration file, or give its values: `{write_call(system)}`"
+    return f"pass the product's own configuration file, or give its values, as in `{write_call(system)}`"
 
 
 def write_call(system: str, values: dict[str, str] | None = None) -> str:
-    """Return the command, or the call in Python, that checks a system with these values and no file."""
+    """Return the command, or the call in Python, that checks a system without a file."""
+    values = values or USUAL_VALUES[system]
     if not is_command_line():
-        return f"check({system!r}, settings={values or '{...}'})"
+        return f"check({system!r}, settings={values})"
     arguments = ["leadersim", "check", system]
-    for key, value in (values or {"KEY": "VALUE"}).items():
+    for key, value in values.items():
         arguments += [f"--{key}", value] if key in ("members", "replicas") else ["--set", f"{key}={value}"]
     return quoted(arguments)
 
@@ -253,7 +263,7 @@ def _parse_text(document: ConfigDocument) -> ConfigDocument:
     text = "\n".join(document.lines)
     # A script can contain the lines of a configuration, and change them afterwards.
     if document.name.endswith((".sh", ".bash")) or _SCRIPT.search(text):
-        raise Unreadable(document.location, f"scripts and systemd units cannot be read; {suggest_system()}")
+        raise Unreadable(document.location, IS_SCRIPT)
     if _TEMPLATE.search(text):
         raise Unreadable(document.location, IS_TEMPLATE)
     if document.name.endswith(".hcl") or _HCL.search(text):

@@ -2,6 +2,7 @@
 
 import re
 from dataclasses import replace
+from difflib import get_close_matches
 
 from leadersim._addons.check.election import FileSetting, Unit
 from leadersim._addons.check.readers.documents import (
@@ -157,6 +158,7 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
     for word in container.mistyped:
         reason = "this argument has a typographic dash or quote, so it is no flag; type it again in ASCII"
         draft.refuse("unresolved", reason, word.location)
+    _refuse_misspelled_flags(draft, container, program)
     _read_http2(draft, container)
     if program.checks_holder(container.version):
         draft.settings[_CHECKS_HOLDER.name] = replace(_CHECKS_HOLDER, value=1)
@@ -178,6 +180,21 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
     elif is_off_by_default:
         _turn_off(draft, ConfigEntry(program.switch[0], container.node))
     return draft
+
+
+def _refuse_misspelled_flags(draft: Draft, container: Container, program: KnownProgram) -> None:
+    """Refuse a flag that is almost one of the program's. One with a further word may be another flag."""
+    if not (container.is_literal and program.covers(container.version)):
+        return
+    known = {flag.lstrip("-"): flag for flag in program.flags}
+    for entry in container.flags:
+        name = entry.name.lstrip("-").replace("_", "-")  # Kubernetes takes either
+        alike = [
+            each for each in known if each.count("-") == name.count("-") or letters(each) == letters(name)
+        ]
+        if name not in known and (close := get_close_matches(name, alike, cutoff=0.85)):
+            reason = f"{program.name} has no flag {printable(entry.name)}; did you mean {known[close[0]]}?"
+            draft.refuse("invalid", reason, entry.location)
 
 
 def _read_http2(draft: Draft, container: Container) -> None:

@@ -3,7 +3,7 @@
 The resource itself cannot be checked, because each release of an operator has defaults of its own.
 """
 
-from collections.abc import Iterator
+from collections.abc import Iterable, Iterator
 
 from leadersim._addons.check.election import FileSetting
 from leadersim._addons.check.readers import etcd, hashicorp, patroni, sentinel, zookeeper
@@ -41,11 +41,7 @@ def find_system(resource: Resource) -> str:
 def suggest_command(resource: Resource, system: str) -> str:
     """Return advice with the command that checks the values in this object, without a final full stop."""
     draft = _DEFAULTS[system](Draft.without_file(system))
-    values = _read_sizes(resource)
-    for entry in _list_entries(resource.node["spec"] or resource.node):
-        for key, setting in draft.settings.items():
-            if letters(entry.name) == letters(key) and (text := _write_value(entry, setting)):
-                values[key] = text
+    values = _read_sizes(resource) | find_values(draft, _list_entries(resource.node["spec"] or resource.node))
     needed = [key for key in (*draft.sizes, *draft.settings) if key in values or key in draft.missing]
     settings = draft.sizes | draft.settings
     placeholders = {key: "N" if settings[key].unit == "count" else "TIME" for key in needed}
@@ -58,6 +54,16 @@ def suggest_command(resource: Resource, system: str) -> str:
     if system == "patroni":
         advice += ". The results are then for etcd as the DCS, and may not hold for the Kubernetes API"
     return advice
+
+
+def find_values(draft: Draft, entries: Iterable[ConfigEntry]) -> dict[str, str]:
+    """Return the entries that are settings of a draft, as `--set` takes them."""
+    values = {}
+    for entry in entries:
+        for key, setting in draft.settings.items():
+            if letters(entry.name) == letters(key) and (text := _write_value(entry, setting)):
+                values[key] = text
+    return values
 
 
 def _read_sizes(resource: Resource) -> dict[str, str]:

@@ -157,9 +157,15 @@ def _compare_members(drafts: list[Draft]) -> None:
     """Keep the settings of the other members from going unnoticed, because only one file is simulated."""
     configs = [json.loads(draft.config) for draft in drafts]
     dropped = set[str]().union(*(config.get("dropped_settings", ()) for config in configs))
+    shared: dict[str, object] = {"dropped_settings": sorted(dropped)} if dropped else {}
+    tagged = [draft for draft in drafts if any(each.code == "member-tagged" for each in draft.findings)]
+    if tagged:  # the simulation gives them to one member
+        shared["tags"] = json.loads(tagged[0].config)["tags"]
+    for draft in tagged[1:]:
+        notice = "Several members have the tag nofailover or nosync, but only one such member is simulated."
+        draft.report_beyond_model("member-tags", notice, draft.location)
     for draft, config in zip(drafts, configs, strict=True):
-        if dropped:
-            draft.config = json.dumps(config | {"dropped_settings": sorted(dropped)}, sort_keys=True)
+        draft.config = json.dumps(config | shared, sort_keys=True)
         usual = _merge_parameters(configs[0])
         for section, parameters in _merge_parameters(config).items():
             if parameters != usual[section]:

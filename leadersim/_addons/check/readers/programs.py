@@ -2,6 +2,7 @@
 
 import re
 from functools import cache
+from itertools import chain
 from pathlib import Path
 
 from pydantic import Field, TypeAdapter
@@ -39,8 +40,12 @@ class KnownProgram(Settings):
     @property
     def variables(self) -> list[str]:
         """The environment variables that affect its election."""
-        names = (name for names in (self.switch, *self.names.values()) for name in names)
-        return [name for name in names if not name.startswith("-")]
+        return [name for name in chain(self.switch, *self.names.values()) if not name.startswith("-")]
+
+    @property
+    def flags(self) -> list[str]:
+        """The flags that affect its election."""
+        return [name for name in chain(self.switch, *self.names.values()) if name.startswith("-")]
 
     def covers(self, version: Version | None) -> bool:
         """Return whether it describes this version. A tag such as `latest` is taken to be a recent one."""

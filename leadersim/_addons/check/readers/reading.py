@@ -4,9 +4,10 @@ import os
 from collections.abc import Callable, Iterable
 
 from leadersim._addons.check.election import ACCEPT, EtcdMetrics, FileFinding, Location, Options, ParsedFiles
-from leadersim._addons.check.readers import etcd, hashicorp, kubernetes, patroni, sentinel, zookeeper
+from leadersim._addons.check.readers import etcd, hashicorp, kubernetes, patroni, scripts, sentinel, zookeeper
 from leadersim._addons.check.readers.completion import assign_statements, complete, group_members
 from leadersim._addons.check.readers.documents import (
+    IS_SCRIPT,
     Unreadable,
     suggest_system,
 )
@@ -141,6 +142,10 @@ def _explain_file(file: InputFile) -> Unreadable:
             "this is both the name of a system and a path; pass configuration files, or check the system "
             "from another folder"
         )
+    elif file.errors and IS_SCRIPT in file.errors[0].args:
+        system = scripts.find_system(file.text)
+        advice = system and scripts.suggest_command(file.text, SYSTEMS[system](Draft.without_file(system)))
+        return Unreadable(file.errors[0].args[0], f"{IS_SCRIPT}; {advice or suggest_system()}")
     elif file.errors:
         return file.errors[0]
     elif unread_format := explain_format(file):

@@ -4,10 +4,11 @@ Sources: `sentinel.c` and `config.c` of Redis 7.0. Valkey's files are the same.
 """
 
 import difflib
+import operator
 import re
 import shlex
 from collections import defaultdict
-from collections.abc import Container, Iterable, Iterator
+from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
 from itertools import chain
@@ -100,7 +101,12 @@ _DIRECTIVES_OF_SERVER = {
     "persistence": {"appendonly": "no", "appendfsync": "everysec"},
 }
 """The directives behind each setting of a Redis server, with their defaults."""
-_NOT_SIMULATED = {"replica-priority": "100", "repl-timeout": "60", "repl-ping-replica-period": "10"}
+_NOT_SIMULATED: dict[str, tuple[int, Callable[[int, int], bool]]] = {
+    "replica-priority": (100, lambda value, stock: True),  # all replicas of a check lag alike
+    "repl-timeout": (60, operator.gt),
+    "repl-ping-replica-period": (10, operator.lt),
+}
+"""The simulated value of each directive, and whether another cannot make the results worse."""
 
 
 def read(documents: list[ConfigDocument]) -> Iterator[Draft]:
@@ -436,9 +442,14 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
             "a server with replica-priority 0 is never promoted; also pass the file of a server that can be"
         )
         draft.refuse("unsupported", reason, priorities[0].location)
-    for name, stock in _NOT_SIMULATED.items():
-        if name in server and server[name].node.text != stock:
+    for name, (stock, is_harmless) in _NOT_SIMULATED.items():
+        if name not in server or (value := server[name].node.count) == stock:
+            continue
+        if is_harmless(stock if value is None else value, stock):
             draft.report("setting-not-simulated", server[name].location, setting=name, value=stock)
+        else:
+            notice = f"{name} is simulated as {stock}. With your value, real replicas lose their link sooner."
+            draft.report_beyond_model("replication-timeouts", notice, server[name].location)
 
 
 def _compare_servers(draft: Draft, servers: list[Directives], key: str, name: str, stock: str) -> None:

@@ -125,8 +125,8 @@ def explain_format(file: InputFile) -> str:
         systems = [system for system, start in _VARIABLES.items() if re.search(f"(?m)^({start})", names)]
     else:
         return ""
-    calls = " and ".join(f"`{write_call(system)}`" for system in systems or ["SYSTEM"])
-    return f"{kind} are not read; name the system, and give its values: {calls}"
+    calls = " and ".join(f"`{write_call(system)}`" for system in systems or ["etcd"])
+    return f"{kind} are not read; name the system, and give its values, as in {calls}"
 
 
 def _is_vault_agent(container: Container) -> bool:

@@ -8,7 +8,7 @@ from collections.abc import Iterator
 from dataclasses import replace
 from typing import Any
 
-from leadersim._addons.check.election import FileSetting, Unit
+from leadersim._addons.check.election import FileSetting, Unit, write_accept
 from leadersim._addons.check.readers.documents import (
     ConfigDocument,
     ConfigEntry,
@@ -72,7 +72,7 @@ def _read_server(draft: Draft, files: dict[ConfigDocument, Properties]) -> Draft
             "unsupported", "quorums with an oracle are not simulated; only majorities are", oracle.location
         )
     if (synced := properties.get("forceSync")) and synced.text == "no":
-        draft.report("no-fsync", synced.location)
+        draft.report("no-fsync", synced.location, name="no-fsync", accept=write_accept("no-fsync"))
     return _read_settings(draft, properties)
 
 

@@ -1,0 +1,171 @@
+"""`check` does not pass what it did not simulate, and a refusal shows a command that runs."""
+
+import re
+import shlex
+from pathlib import Path
+
+import pytest
+
+import leadersim
+from leadersim._addons.check.readers import read
+from leadersim._addons.check.readers.documents import USUAL_VALUES
+from leadersim._cli import status
+from tests.addons.hosted.patroni.support import needs_patroni
+
+ETCD = "name: a\ninitial-cluster: a=http://a:2380,b=http://b:2380,c=http://c:2380\n"
+ZOO = "tickTime=2000\ninitLimit=10\nsyncLimit=5\n" + "".join(f"server.{n}=z{n}:2888:3888\n" for n in "123")
+SENTINEL = "sentinel monitor m 10.0.0.1 6379 2\n"
+PATRONI = """
+scope: a
+name: {name}
+restapi: {{listen: '{name}:8008'}}
+{store}: {{hosts: [e1, e2, e3]}}
+bootstrap: {{dcs: {{ttl: 30}}}}
+postgresql: {{listen: '{name}:5432', data_dir: /d, parameters: {{archive_mode: '{archive}'}}}}
+tags: {{nofailover: {tag}}}
+"""
+
+
+@pytest.fixture(autouse=True)
+def in_empty_folder(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def write(files):
+    for name, text in files.items():
+        Path(name).write_text(text)
+    return list(files)
+
+
+def lint(files, *options):
+    """Return the exit code of a check that simulates only what its requirements need."""
+    return status(["check", *write(files), "--findings-only", "--jobs=1", *options])
+
+
+def write_controller(arguments, replicas=2, image="registry.k8s.io/kube-controller-manager:v1.34.0"):
+    return f"""
+kind: Deployment
+metadata: {{name: a}}
+spec:
+  replicas: {replicas}
+  template: {{spec: {{containers: [{{name: a, image: '{image}', args: [{arguments}]}}]}}}}
+"""
+
+
+def write_member(name, store="etcd3", archive="off", tag="false"):
+    return {f"{name}.yml": PATRONI.format(name=name, store=store, archive=archive, tag=tag)}
+
+
+@pytest.mark.parametrize(
+    ("files", "options", "name"),
+    [
+        ({"etcd.yml": ETCD + "unsafe-no-fsync: true"}, [], "no-fsync"),
+        ({"zoo.cfg": ZOO + "forceSync=no"}, [], "no-fsync"),
+        (
+            {"sentinel.conf": SENTINEL, "redis.conf": "repl-timeout 5\n"},
+            ["--members=3", "--replicas=2"],
+            "replication-timeouts",
+        ),
+        ({"a.yaml": write_controller("", replicas=1)}, ["--require=failover_time.p50 < 30s"], "no-standby"),
+        pytest.param(
+            write_member("a") | write_member("b", tag="true") | write_member("c", tag="true"),
+            ["--members=5", "--set=servers=3"],
+            "member-tags",
+            marks=needs_patroni,
+        ),
+    ],
+)
+def test_it_is_inconclusive_until_the_user_accepts_it(files, options, name, capsys):
+    assert lint(files, *options) == 3
+    assert f"--set accept={name}" in " ".join(capsys.readouterr().out.split()).replace("'", "")
+    assert lint(files, *options, f"--set=accept={name}") == 0
+
+
+@pytest.mark.parametrize("line", ["repl-timeout 300", "repl-ping-replica-period 1", "replica-priority 10"])
+def test_a_setting_that_cannot_make_it_worse_is_only_noted(line):
+    assert (
+        lint(
+            {"sentinel.conf": SENTINEL, "redis.conf": f"appendonly no\n{line}"}, "--members=3", "--replicas=2"
+        )
+        == 0
+    )
+
+
+def test_one_replica_is_a_warning_beside_a_requirement_that_its_machine_does_not_concern():
+    result = leadersim.check(
+        write({"a.yaml": write_controller("", 1)}), require="graceful_stop.p50 < 30s", jobs=1
+    )
+
+    assert (result.status, [each.code for each in result.findings]) == ("pass", ["no-standby"])
+
+
+@pytest.mark.slow
+def test_no_promise_of_safety_stands_beside_a_disk_that_is_not_synced():
+    result = leadersim.check(write({"zoo.cfg": ZOO + "forceSync=no"}), settings=["accept=no-fsync"])
+
+    assert "failover takes" in str(result)
+    assert "Split brain cannot occur" not in str(result)
+
+
+@needs_patroni
+def test_archiving_leaves_a_graceful_stop_undecided(capsys):
+    options = "--members=3", "--set=servers=3", "--require=graceful_stop.max < 5min"
+
+    assert lint(write_member("a", archive="on"), *options) == 3
+    assert "accept=wal-archiving" in capsys.readouterr().out
+
+
+@needs_patroni
+def test_one_tagged_member_is_simulated_whichever_file_it_is_in():
+    (election,) = read(write(write_member("a") | write_member("b") | write_member("c", tag="true"))).elections
+
+    assert '"nofailover": true' in election.config
+
+
+@pytest.mark.parametrize(
+    ("flag", "code"),
+    [
+        ("--leader-elect-lease-durration=60s", 1),
+        ("--leader-election-lease-duration=60s", 1),
+        ("--leader-elect-leaseduration=60s", 1),
+        ("--leader-elcet=true", 1),
+        ("--leader_elect_lease_duration=60s", 0),
+        ("--leader-elect-resource-name=x", 0),
+    ],
+)
+def test_a_misspelt_flag_of_a_known_program_is_an_error(flag, code, capsys):
+    assert lint({"a.yaml": write_controller(flag)}) == code
+    assert ("did you mean --leader-elect" in capsys.readouterr().out) == bool(code)
+
+
+@pytest.mark.parametrize(
+    ("script", "arguments"),
+    [
+        (
+            "etcd --heartbeat-interval 1000 --election-timeout=6000 \\\n  --initial-cluster a=u,b=v,c=w,d=x,e=y",
+            "etcd --members 5 --set heartbeat_interval=1000ms --set election_timeout=6000ms",
+        ),
+        ("# not for consul\nETCD_ELECTION_TIMEOUT=$SLOW etcd", "etcd --members 3"),
+        ("consul agent -server -bootstrap-expect 5", "consul --members 5"),
+        (
+            "kube-scheduler --leader-elect-lease-duration=1m",
+            "kubernetes --members 2 --set lease_duration=1min",
+        ),
+        ("echo hello", "etcd --members 3"),
+    ],
+)
+def test_a_script_is_refused_with_a_command_that_runs(script, arguments, capsys):
+    assert lint({"start.sh": script}) == 2
+    (command,) = re.findall("`leadersim check (.*?)`", capsys.readouterr().out)
+
+    assert command == arguments
+    assert status(["check", *shlex.split(command), "--findings-only"]) == 0
+
+
+@pytest.mark.parametrize(
+    "system", [pytest.param(s, marks=[needs_patroni] * (s == "patroni")) for s in USUAL_VALUES]
+)
+def test_the_examples_of_each_system_suffice(system):
+    settings = [f"--set={key}={value}" for key, value in USUAL_VALUES[system].items()]
+
+    assert status(["check", system, *settings, "--findings-only"]) == 0
