@@ -57,6 +57,7 @@ class Outcome(NamedTuple):
     objection: str = ""  # the code of a finding that speaks against the settings
     has_outage: bool = False  # whether any outage is about as long as the one that is explained
     lacks_trouble: bool = False  # whether a precondition asks for trouble that the run did not have
+    doubt: str = ""  # the code of a finding with which the run is inconclusive, whatever the setting
 
 
 @dataclass(frozen=True, slots=True)
@@ -138,8 +139,15 @@ def measure(signature: FailureSignature, tolerated: Collection[str], case: Case)
     trouble = filter(_asks_for_trouble, result.scenario.preconditions if result.scenario else ())
     return outcome._replace(
         has_outage=limit is not None and limit.holds(metrics["longest_outage"]) is False,
+        doubt=next(_list_doubted(result), ""),
         lacks_trouble=any(not each.holds(metrics[each.metric]) for each in trouble),
     )
+
+
+def _list_doubted(result: Result) -> Iterator[str]:
+    """Yield the codes of the findings that leave a check of a run unknown, unless another seed decides it."""
+    checks = result._summary.checks
+    return (each.reason for each in checks if each.outcome == "unknown" and not each.one_seed_suffices)
 
 
 def _asks_for_trouble(precondition: Expectation) -> bool:

@@ -31,6 +31,7 @@ class SentinelParameters:
         "How long a PING may stay unanswered before a sentinel considers a server down.",
         minimum=MS,
         kind="election_timeout",
+        cost="a master that is merely slow is replaced sooner, which can lose writes",
     )
     failover_timeout: int = parameter(
         180 * SECOND,

@@ -142,7 +142,8 @@ def test_a_misspelt_flag_of_a_known_program_is_an_error(flag, code, capsys):
     ("script", "arguments"),
     [
         (
-            "etcd --heartbeat-interval 1000 --election-timeout=6000 \\\n  --initial-cluster a=u,b=v,c=w,d=x,e=y",
+            "etcd --heartbeat-interval 1000 --election-timeout=6000 \\\n"
+            "  --initial-cluster a=u,b=v,c=w,d=x,e=y",
             "etcd --members 5 --set heartbeat_interval=1000ms --set election_timeout=6000ms",
         ),
         ("# not for consul\nETCD_ELECTION_TIMEOUT=$SLOW etcd", "etcd --members 3"),

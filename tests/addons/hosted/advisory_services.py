@@ -1,4 +1,4 @@
-"""Services with an advisory lock: one that watches its connection, and two that take an error for the lock."""
+"""A service that watches the connection of its advisory lock, and two that take an error for the lock."""
 
 import threading
 import time

@@ -1,4 +1,4 @@
-"""With advisory locks, a reset excuses two leaders only if it hit a copy that was told that it had the lock."""
+"""A reset excuses two leaders only if it hit a copy that was told that it had the advisory lock."""
 
 import pytest
 

@@ -170,3 +170,23 @@ def test_two_of_three_folders_are_not_enough():
 
 def test_the_rows_of_one_folder_are_not_compared_with_each_other():
     assert list_codes(require(LENIENT, [row(), row(protocol="bully")])) == [["change-unknown"]] * 2
+
+
+@pytest.mark.parametrize(
+    ("changes", "status"),
+    [
+        ({"faults": [{"pause": "leader", "for": "10s"}]}, "inconclusive"),
+        ({"faults": []}, "inconclusive"),
+        ({"network": {"loss": "1%"}}, "inconclusive"),
+        ({"duration": "20s"}, "inconclusive"),
+        ({"faults": [{"pause": "leader", "for": "20000ms", "description": "a"}]}, "pass"),
+        ({"protocol": {"ttl": "30s"}}, "pass"),
+    ],
+    ids=str,
+)
+def test_folders_are_compared_only_under_the_same_faults(changes, status):
+    scenario = {"duration": "10s", "faults": [{"pause": "leader", "for": "20s"}]}
+    rows = {row(): scenario, row("3s"): scenario | changes}
+    sweeps = [Sweep([summary], _scenarios={summary: values}) for summary, values in rows.items()]
+
+    assert combine(sweeps, [Path("a"), Path("b")])._with_limits([read_limit(LENIENT)]).status == status

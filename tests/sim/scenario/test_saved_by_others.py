@@ -68,6 +68,30 @@ def test_a_name_has_no_symbols(name: str) -> None:
         leadersim.load({"duration": "1s", "protocol": "raft", "names": {"n1": name}})
 
 
+@pytest.mark.parametrize(
+    ("text", "place"),
+    [
+        ("duration: 1s\nprotocol:\xa0raft\nseed: 1\n", "2:10"),
+        ("duration:\xa01s\nprotocol: raft\n", "1:10"),
+        ("duration: 1s\nprotocol:\n  name:\xa0raft\n", "3:8"),
+        ("duration: 1s\nprotocol: {name: raft,\xa0nodes: 3}\n", "2:23"),
+        ("duration: 1s\nprotocol: raft\nfaults:\n  -\xa0{at: 1s, crash: leader}\n", "4:4"),
+        ("protocol:\xa0raft", "1:10"),
+    ],
+)
+def test_a_non_breaking_space_in_place_of_a_space_is_named(text, place, tmp_path):
+    (tmp_path / "x.yaml").write_text(text, "utf-8")
+
+    with pytest.raises(ScenarioError, match=f"{place}: found a non-breaking space"):
+        load(tmp_path / "x.yaml")
+
+
+def test_a_non_breaking_space_in_a_text_stays_text(tmp_path):
+    (tmp_path / "x.yaml").write_text(SCENARIO + "description: Note:\xa0this\n", "utf-8")
+
+    assert load(tmp_path / "x.yaml").description == "Note:\xa0this"
+
+
 def test_indentation_copied_from_a_web_page_is_named(tmp_path: Path) -> None:
     (tmp_path / "x.yaml").write_text("duration: 1s\nprotocol:\n\xa0 name: raft\n", "utf-8")
 

@@ -62,7 +62,14 @@ class PatroniParameters:
         one_of=STORES,
     )
     servers: int = parameter(3, "count", "Number of servers of the DCS.", 1)
-    ttl: int = parameter(30 * SECOND, "duration", "Lifetime of the leader lock.", SECOND, kind="lease")
+    ttl: int = parameter(
+        30 * SECOND,
+        "duration",
+        "Lifetime of the leader lock.",
+        SECOND,
+        kind="lease",
+        cost="a shorter hang of Patroni leaves two primaries, unless a watchdog resets the old one",
+    )
     loop_wait: int = parameter(
         10 * SECOND, "duration", "Interval of Patroni's loop, which renews the lock.", SECOND, kind="renewal"
     )
