@@ -38,6 +38,7 @@ _TIME_CHECK_EVENTS = 1000
 _MEMORY_CHECK_INTERVAL_S = 0.01
 """Reading the memory costs as much as a dozen events, and a process cannot grow by much in this time."""
 _deadline_s = ContextVar("deadline_s", default=inf)
+_progress_checks: ContextVar[tuple[Callable[[], None], ...]] = ContextVar("progress_checks", default=())
 
 
 class OutOfTime(BaseException):
@@ -68,6 +69,16 @@ def time_limit(seconds: float) -> Iterator[None]:
         yield
     finally:
         _deadline_s.reset(previous)
+
+
+@contextmanager
+def watching_progress(check: Callable[[], None]) -> Iterator[None]:
+    """Have the runs that this process makes in a block call `check` every few thousand events."""
+    previous = _progress_checks.set((check,))
+    try:
+        yield
+    finally:
+        _progress_checks.reset(previous)
 
 
 def events() -> int:
@@ -150,6 +161,7 @@ class RunLimits:
 
     def limit_time(self, kernel: Kernel) -> None:
         """End the run with `OutOfTime` at the current `time_limit`, or now if that has passed."""
+        kernel.checks += _progress_checks.get()
         if time_left_s() < inf:
             check_time()
             kernel.checks.append(check_time)

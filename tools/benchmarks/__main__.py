@@ -23,7 +23,8 @@ def main() -> int:
         for each in cases[name](chosen.rounds):
             missed = "  MISSED" if each.missed else ""
             limit = "" if each.limit is None else f"  <= {each.limit:.6g}"
-            print(f"{each.what:54}{each.value:10.2f}{limit}{missed}", flush=True)
+            spread = f"  ({min(each.rounds):.2f} to {max(each.rounds):.2f})" if each.rounds else ""
+            print(f"{each.what:54}{each.value:10.2f}{spread}{limit}{missed}", flush=True)
             found.append(each)
     about = {"python": platform.python_version(), "machine": platform.machine()}
     about |= {name: version(name) for name in ("simpy", "numpy")}

@@ -34,6 +34,7 @@ from sim.run import simulate
 from tests.e2e.conftest import CHROMIUM, FLAGS
 from tests.support.scenarios import LONG_LEADER_CRASH
 from tools.benchmarks import large_sweep
+from tools.benchmarks.earlier_releases import earlier_releases
 from tools.benchmarks.interfaces import interfaces
 from tools.benchmarks.many_workers import ModelledPool
 from tools.benchmarks.measuring import (
@@ -533,7 +534,7 @@ def fuzzing_on_many_cores(rounds: int) -> Iterator[Measurement]:
 
 
 CASES: tuple[Callable[[int], Iterator[Measurement]], ...] = (
-    interfaces, peers,
+    interfaces, peers, earlier_releases,
     calls, demo_events, raft_switches, services, hosted, hosted_libraries, memory, command_line,
     check, memory_of_many_nodes, many_nodes, many_faults, many_requests,
     fuzzing, fuzzing_on_many_cores, drags, sweep, sweep_on_two_cores, collecting, sweep_on_dask, analysis,

@@ -14,7 +14,7 @@ import gc
 import resource
 import statistics
 import time
-from collections.abc import Callable, Mapping
+from collections.abc import Callable, Mapping, Sequence
 from dataclasses import dataclass
 
 import psutil
@@ -27,6 +27,7 @@ class Measurement:
     what: str
     value: float
     limit: float | None = None
+    rounds: Sequence[float] = ()  # the value in each round, if it is their median
 
     @property
     def missed(self) -> bool:
@@ -63,8 +64,12 @@ class Turns:
 
     def ratio(self, variant: str, base: str) -> float:
         """Return the median over the rounds of a variant's time relative to another's."""
+        return statistics.median(self.list_ratios(variant, base))
+
+    def list_ratios(self, variant: str, base: str) -> list[float]:
+        """Return that ratio for each round."""
         pairs = zip(self._seconds[variant][1:], self._seconds[base][1:], strict=True)
-        return statistics.median(one / other for one, other in pairs)
+        return [one / other for one, other in pairs]
 
     def median(self, variant: str) -> float:
         """Return the median seconds of a variant."""
