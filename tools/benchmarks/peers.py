@@ -56,7 +56,8 @@ def peers(rounds: int) -> Iterator[Measurement]:
         variants = {name: partial(run, work) for name, run in {"ours": _on_leadersim, **runners}.items()}
         turns = Turns(variants, rounds, cpu_with_fork_servers)
         for peer in runners:
-            yield Measurement(f"{peer} / leadersim, {work.what}", turns.ratio(peer, "ours"))
+            ratios = turns.list_ratios(peer, "ours")
+            yield Measurement(f"{peer} / leadersim, {work.what}", turns.ratio(peer, "ours"), rounds=ratios)
 
 
 def _on_leadersim(work: Work) -> None:
