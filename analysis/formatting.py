@@ -120,6 +120,22 @@ def three_digits(value: float) -> str:
     return text.rstrip("0").rstrip(".") if "." in text else text
 
 
+def choose_time_format(times_s: Iterable[float]) -> Callable[[float], str]:
+    """Return a function that writes seconds in one unit, which is that of the longest of some times.
+
+    >>> choose_time_format([464, 1308])(464)
+    '7.73min'
+    """
+    longest_ns = max(times_s, default=0) * SECOND
+    _, unit_ns, symbol = next((each for each in _COMPACT_UNITS if longest_ns >= each[0]), (0, SECOND, "s"))
+
+    def write(time_s: float) -> str:
+        value = time_s * SECOND / unit_ns
+        return f"<0.01{symbol}" if 0 < value < 0.01 else three_digits(value) + symbol
+
+    return write
+
+
 def format_percent(fraction: float) -> str:
     """Format a fraction as a percentage, with enough digits that it is not rounded to 0% or 100%."""
     for digits in range(2, 9):

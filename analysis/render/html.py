@@ -4,8 +4,8 @@ from __future__ import annotations
 
 import re
 from base64 import b64encode
-from collections.abc import Mapping, Sequence
-from functools import cache
+from collections.abc import Container, Mapping, Sequence
+from functools import cache, partial
 from html import escape
 from pathlib import Path
 from typing import TYPE_CHECKING, Any
@@ -76,7 +76,7 @@ def _body(answer: Answer, level: int, is_page: bool) -> str:
         measure_bars=Bars,
         plain_picture=plain_picture,
         words=_render_words,
-        sentences=_render_sentences,
+        sentences=partial(_render_sentences, answer.quoted),
         kind=lambda block: type(block).__name__,
         has_long_word=_LONG_WORD.search,
         base64=lambda data: b64encode(data).decode(),
@@ -88,10 +88,10 @@ def _render_words(text: str) -> str:
     return _OPTION.sub(r'<span class="option">\g<0></span>', escape(text))
 
 
-def _render_sentences(text: str) -> str:
+def _render_sentences(quoted: Container[str], text: str) -> str:
     """Return text as HTML, with what it has between backticks as code."""
     rendered = ""
-    for part, is_code in split_code(text):
+    for part, is_code in split_code(text, quoted):
         rendered += f"<code>{_render_words(part)}</code>" if is_code else _render_words(part)
     return rendered
 

@@ -1,12 +1,12 @@
 """The table that divides the downtime of each design's year by cause."""
 
-from collections.abc import Sequence
+from collections.abc import Callable, Sequence
 from textwrap import fill
 
 from analysis.compare.dimensions import dimensions
 from analysis.compare.year.table import format_downtime
 from analysis.compare.year.totals import Year
-from analysis.formatting import format_value
+from analysis.formatting import choose_time_format
 from analysis.render import Block, Column, Paragraph, Section, Table
 from analysis.render.blocks import Bar
 
@@ -22,14 +22,16 @@ def describe_causes(years: Sequence[Year]) -> Section:
     first = len(columns)
     columns += [Column(fill(cause, 12, break_long_words=False), "number") for cause in causes]
 
+    # One unit for the whole table, so that the causes can be compared with each other and with the total.
+    write = choose_time_format(year.downtime if year.gaps else year.downtime_high for year in years)
     rows = []
     bars = {}
     for number, year in enumerate(years):
         row = [name.text_of[year.first] for name in names]
-        row.append(format_downtime(year))
-        row.append("unknown" if year.gaps else format_value(year.downtime_high, "seconds"))
+        row.append(format_downtime(year, write))
+        row.append("unknown" if year.gaps else write(year.downtime_high))
         for column, cause in enumerate(causes, start=first):
-            row.append(_format_cause(cause, year))
+            row.append(_format_cause(cause, year, write))
             bars[number, column] = Bar(year.downtimes.get(cause, 0))
         rows.append(row)
     note = "“At most” is the upper 95% confidence limit of the total. It does not cover the rates."
@@ -37,9 +39,9 @@ def describe_causes(years: Sequence[Year]) -> Section:
     return Section("Downtime by cause", blocks)
 
 
-def _format_cause(cause: str, year: Year) -> str:
+def _format_cause(cause: str, year: Year, write: Callable[[float], str]) -> str:
     time_s = year.downtimes.get(cause, 0)
     is_lower_bound = year.gaps or any(each.fields["incident"] == cause for each in year.reasons_for_range)
     if not time_s:
-        return "≥ 0s" if is_lower_bound else "-"
-    return ("≥ " if is_lower_bound else "") + format_value(time_s, "seconds")
+        return f"≥ {write(0)}" if is_lower_bound else "-"
+    return "≥ " + write(time_s).replace("<0.01", "0") if is_lower_bound else write(time_s)

@@ -23,7 +23,6 @@ from analysis.measures.outages import Outage
 from analysis.render import (
     Answer,
     Block,
-    Code,
     Column,
     Conclusion,
     Finding,
@@ -38,7 +37,6 @@ from analysis.render.faults import describe_accepted, name_fault
 from analysis.summary.events import events_table
 from analysis.summary.run_findings import ANOMALY_CODES
 from analysis.summary.runs import anomaly_title
-from analysis.summary.summary import IF_INTENDED, TO_DECIDE
 from analysis.verdict.conditions import check_zero
 from analysis.verdict.doubts import list_doubts
 from sim.trace.wording import join_words
@@ -110,19 +108,24 @@ def incident_page(
         Section("What would have prevented it", analysis.prevention),
         Section(
             "Details for engineers",
-            [*_for_engineers(facts, answer), *analysis.details, *details, *_commands(answer.steps)],
+            [*_for_engineers(facts, answer), *analysis.details, *details],
             folded=True,
         ),
     ]
     subject = [
         *(paragraph for paragraph in answer.subject if not paragraph.minor),
         Paragraph(_SIMULATION, minor=True),
+        *(
+            Paragraph(f"replay: {step.command}", minor=True)
+            for step in answer.steps
+            if step.label == "replay"
+        ),
     ]
     warnings = [finding for finding in answer.listed if finding.is_serious and not _reports_damage(finding)]
     conclusion = answer.conclusion and _conclusion(answer.conclusion, metrics, analysis)
-    fixes = [step for step in answer.steps if step.label in (TO_DECIDE, IF_INTENDED)]
+    steps = [step for step in answer.steps if step.label != "replay"]
     return Answer(
-        answer.title, subject, (), blocks, warnings, conclusion, fixes, picture=picture, files=answer.files
+        answer.title, subject, (), blocks, warnings, conclusion, steps, picture=picture, files=answer.files
     )
 
 
@@ -281,13 +284,3 @@ def _for_engineers(facts: Facts, answer: Answer) -> Iterator[Section]:
     if rows := [[finding.severity, str(finding), finding.code] for finding in answer.findings]:
         table = Table([Column(), Column(has_code=True), Column()], rows)
         yield Section("Findings and notes", [table, *answer.details], folded=True)
-
-
-def _commands(steps: Sequence[NextStep]) -> Iterator[Section]:
-    blocks: list[Block] = []
-    for step in steps:
-        blocks.append(Paragraph(f"{step.label}: {step.text}".rstrip()))
-        if step.command:
-            blocks.append(Code(step.command))
-    if blocks:
-        yield Section("Commands", blocks, folded=True, is_printed=True)

@@ -34,7 +34,7 @@ class MissingRun:
         rows: Its row of `runs`, if an exception ended it.
         notices: Any other reason why it has no result, such as that it was skipped.
         values: The scenario, with which a page can repeat the run up to its exception. It is not saved.
-        begun: The seeds that had finished, if the scenario was interrupted.
+        begun: The runs of its seeds before an interruption, or beside the one that raised an exception.
     """
 
     scenario: str

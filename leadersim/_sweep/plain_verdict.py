@@ -7,6 +7,7 @@ are made here, since they need a trace.
 from collections.abc import Callable, Iterator, Sequence
 from contextlib import closing
 from dataclasses import replace
+from functools import partial
 
 from analysis.measures.columns import Rows
 from analysis.render import Finding
@@ -21,9 +22,9 @@ from leadersim._sweep.collector import Collector
 from leadersim._sweep.long_wait import explaining_long_wait
 from leadersim._sweep.planning import plan
 from leadersim._sweep.running import Batch, run_sweep
-from leadersim._sweep.worker import ALL_METRICS
+from leadersim._sweep.worker import ALL_METRICS, rows_of_seed, run_one
 from leadersim.config import Scenario
-from sim.errors import SweepLost
+from sim.errors import LeadersimError, SweepLost
 
 EVENTS_TO_CONFIRM = 1_000_000
 """A failure ends the runs once they have taken about ten CPU seconds. This never decides a verdict."""
@@ -51,6 +52,7 @@ def run_and_judge(
     Raises:
         KeyboardInterrupt: Its attribute `sweep` has the runs that had finished, if there are any.
         SweepLost: Likewise.
+        Exception: The run that stands for the scenario has raised it. Its attribute `sweep` has all runs.
     """
     collector = Collector(plan(scenario, seeds=seeds, is_plain=True), jobs)
     if watch is not None:
@@ -73,25 +75,43 @@ def _judge(
     first: list[Result] = []
 
     def run_first(seed: int) -> Rows:
-        first.append(run(grid[0].scenario, seed))
+        try:
+            first.append(run(grid[0].scenario, seed))
+        except LeadersimError, MemoryError:  # such as a busy loop, which takes long to detect
+            raise
+        except (
+            Exception
+        ):  # the other seeds show whether it is rare, and the run that is shown raises it again
+            return run_one(partial(rows_of_seed, metrics=metrics), grid[0].scenario, seed)
         return first[0]._list_rows([name for name in metrics if name != "digest"], STORED[:-1])
 
     batches = run_sweep(planned, None, jobs, None, metrics, collector.replan, run_first)
     with explaining_long_wait(collector), closing(batches):
         for batch in batches if planned.seeds.named else _stop_after_slow_failure(batches):
             collector.add(batch)
-    (result,) = first
-    if collector.plan.planned == 1:
-        return result
+    if first and collector.plan.planned == 1:
+        return first[0]
 
-    rows = zip(grid, collector.result()._summaries, strict=False)
+    sweep = collector.result()
+    rows = zip(grid, sweep._summaries, strict=False)
     worst, summary = min(rows, key=lambda row: rank_of(row[1].status))
     if not_run := collector.plan.planned - collector.runs:
         summary = summary.with_notices([Finding("seeds-not-run", {"count": not_run, "done": collector.runs})])
-    judgement = Judgement.of(summary, result.notices)
-    if worst is not grid[0] or judgement.shown_seed != result.seed:
-        result = run(worst.scenario, judgement.shown_seed)
-    return result._with_judgement(judgement)
+    judgement = Judgement.of(summary, first[0].notices if first else ())
+    seed = judgement.shown_seed
+    if first and worst is grid[0] and seed == first[0].seed:
+        return first[0]._with_judgement(judgement)
+    try:
+        return run(worst.scenario, seed)._with_judgement(judgement)
+    except Exception as error:
+        raised = summary.has_finished.count(False)
+        if raised and summary.runs > 1:
+            vars(error)["sweep"] = replace(sweep, planned=collector.runs)
+            error.add_note(
+                f"This is seed {seed} of {summary._write_seeds()}. An exception ended {raised:,} of those "
+                f"{summary.runs:,} runs."
+            )
+        raise
 
 
 def _stop_after_slow_failure(batches: Iterator[Batch]) -> Iterator[Batch]:

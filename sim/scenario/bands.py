@@ -3,7 +3,8 @@
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
 
-from sim.rng.distributions import Band
+from protocols.api import SECOND
+from sim.rng.distributions import Band, Uniform
 from sim.scenario.model import Scenario
 from sim.trace.expectation import Expectation, MetricInfo, is_about_problem
 
@@ -19,10 +20,24 @@ def narrow_to_band[S: Scenario](scenario: S, metrics: Mapping[str, MetricInfo]) 
         return scenario
     changes = {
         "name": f"{scenario.name}-p{100 * band.low:.10g}",
+        "title": f"{scenario.title or scenario.name}, {_describe_lengths(band, scenario.lasts_ns)}",
         "preconditions": (),
         "expect": tuple(kept for each in scenario.expect for kept in _narrow_condition(each, metrics)),
     }
     return scenario.model_copy(update=changes)
+
+
+def _describe_lengths(band: Band, lasts_ns: int | None) -> str:
+    """Return words such as "for 1.2s to 5s". With `lasts`, the runs stand for the band's mean."""
+    from sim.rng.sampling import quantiles  # late, since it imports numpy
+
+    shortest, longest, mean = (
+        f"{float(f'{each_ns / SECOND:.2g}'):.12g}s" for each_ns in (*quantiles(band, [0, 1]), lasts_ns or 0)
+    )
+    if lasts_ns or shortest == longest:
+        return f"for {mean if lasts_ns else longest} on average"
+    is_open = band.high == 1 and not isinstance(band.whole, Uniform)
+    return f"for over {shortest}" if is_open else f"for {shortest} to {longest}"
 
 
 def _narrow_condition(condition: Expectation, metrics: Mapping[str, MetricInfo]) -> Iterator[Expectation]:
