@@ -27,7 +27,7 @@ class HasVerdict:
     def ok(self) -> bool:
         """Whether the verdict counts as a pass, which means that `status` is "pass" or "unsafe_as_expected".
 
-        The object itself has the same truth value, so a test can simply say `assert result`.
+        The object itself has the same truth value.
         """
         return bool(self)
 

@@ -10,8 +10,9 @@ from functools import partial
 from itertools import count, islice
 from math import inf
 from operator import call
-from statistics import fmean, stdev
+from statistics import fmean
 
+from analysis.confidence import is_positive
 from analysis.verdict.doubts import DOUBTS
 from leadersim._cases.editing import Case
 from leadersim._explain.ablation import Diagnosis, count_confirming_runs, with_seed
@@ -23,9 +24,9 @@ from leadersim._explain.trials import (
     CONFIRMED,
     UNCHANGED,
     UNMET,
-    Outcome,
+    Efficacy,
+    Rerun,
     Trial,
-    Verdict,
     changed,
     measure,
 )
@@ -67,7 +68,7 @@ class Confirmation:
         self._tolerated = tolerated
         self._budget_s = budget_s
         self._pool = pool
-        self._unchanged: list[Outcome] = []
+        self._unchanged: list[Rerun] = []
         self.end_s = work_s() + budget_s
         self.is_about_limit = not (self._signature.is_outage or self._signature.is_about_safety)
 
@@ -100,7 +101,7 @@ class Confirmation:
         """Return a trial with the verdict of further runs. If they are `is_owed`, they exceed the budget."""
         change = trial.change
         trial = self._rerun(trial, present, is_owed)
-        is_undecided = trial.verdict is Verdict.UNCONFIRMED and len(trial.confirming) <= 2 * PAIRS_MIN
+        is_undecided = trial.verdict is Efficacy.UNCONFIRMED and len(trial.confirming) <= 2 * PAIRS_MIN
         if is_undecided and is_owed and self._signature.is_outage:  # one odd seed can hide any saving
             trial = self._rerun(trial, present, is_owed)
 
@@ -121,7 +122,7 @@ class Confirmation:
             return False
         return choose_stretch(change, self._scenario, self._diagnosis.needed) > 1
 
-    def _run_whole(self, change: Mitigation, skipped: int = 0) -> Iterator[Outcome]:
+    def _run_whole(self, change: Mitigation, skipped: int = 0) -> Iterator[Rerun]:
         seeds = islice(self._seeds(self._case["seed"], TABLE_SEEDS + 1), skipped, None)
         cases = self._vary(changed(self._case, *change.settings), seeds)
         tolerated = {*self._tolerated, *change.excused}
@@ -129,7 +130,7 @@ class Confirmation:
             tolerated.add(AT_RISK)
         return self._pool.map(partial(measure, self._signature, tolerated), cases)
 
-    def _run_unchanged(self, runs: int) -> list[Outcome]:
+    def _run_unchanged(self, runs: int) -> list[Rerun]:
         """Return the first outcomes of the whole, unchanged scenario, with other seeds than the user's."""
         known = len(self._unchanged)
         self._unchanged += islice(self._run_whole(UNCHANGED, 1 + known), max(0, runs - known))
@@ -159,7 +160,7 @@ class Confirmation:
             has_failed = any(each.has_failed for each in (*trial.table, *runs))
             if outcome.objection or (has_failed and is_strict):
                 verdict = (
-                    Verdict.REJECTED if outcome.objection and not outcome.has_failed else Verdict.NO_HELP
+                    Efficacy.REJECTED if outcome.objection and not outcome.has_failed else Efficacy.NO_HELP
                 )
                 return replace(trial, confirming=runs, verdict=verdict)
             if has_failed:  # it can only be an improvement now
@@ -173,24 +174,22 @@ class Confirmation:
             return trial
         if has_failed or self._signature.is_outage:
             return self._compare(trial, present)
-        return replace(trial, verdict=Verdict.CURE)
+        return replace(trial, verdict=Efficacy.CURE)
 
     def _compare(self, trial: Trial, present: Trial) -> Trial:
         """Compare the harm seed by seed. The user's seed does not count, since it was chosen for its harm."""
-        from scipy.special import stdtrit  # imported late: it is slow
-
         further = trial.confirming[1:]
         pairs = list(zip(self._run_unchanged(len(further)), further, strict=True))
         gains = [before.harm - after.harm for before, after in pairs]
         saved = fmean(gains)
         if saved == inf:  # the unchanged scenario has raised an exception
             return trial
-        verdict = Verdict.UNCONFIRMED if saved > 0 else Verdict.NO_HELP
-        if saved > stdtrit(len(gains) - 1, 0.99) * stdev(gains) / len(gains) ** 0.5:
+        verdict = Efficacy.UNCONFIRMED if saved > 0 else Efficacy.NO_HELP
+        if is_positive(gains):
             usual = min(present.mean("harm"), fmean(before.harm for before, _ in pairs))
-            verdict = Verdict.IMPROVEMENT if saved >= IMPROVEMENT_MIN * usual else Verdict.NO_HELP
+            verdict = Efficacy.IMPROVEMENT if saved >= IMPROVEMENT_MIN * usual else Efficacy.NO_HELP
             if self._signature.is_outage and saved >= SAVING_MIN * usual:
-                verdict = Verdict.CURE if self._prevents_outage(trial) else Verdict.SHORTENS
+                verdict = Efficacy.CURE if self._prevents_outage(trial) else Efficacy.SHORTENS
         return replace(trial, verdict=verdict, saved=saved)
 
     def _prevents_outage(self, trial: Trial) -> bool:
@@ -230,5 +229,5 @@ class Confirmation:
                     for at in self._pool.map(self._signature.occurs_at, stretch(runs, *trial.change.settings))
                 )
             except Exception:  # the longer run exceeds a limit, or raises
-                return replace(trial, verdict=Verdict.UNCONFIRMED)
-        return trial if helps else replace(trial, verdict=Verdict.STOPGAP, stretch=factor)
+                return replace(trial, verdict=Efficacy.UNCONFIRMED)
+        return trial if helps else replace(trial, verdict=Efficacy.STOPGAP, stretch=factor)

@@ -30,7 +30,7 @@ UNMET = ("expectation-failed", "nothing-to-time", "precondition-failed")
 """The findings that a run does not meet the scenario's `expect:` or `preconditions:`."""
 
 
-class Verdict(StrEnum):
+class Efficacy(StrEnum):
     """What a setting does, from the best to the worst."""
 
     CURE = "cure"  # no run had the failure
@@ -43,10 +43,10 @@ class Verdict(StrEnum):
 
 
 _INSTANT_S = 0.01
-CONFIRMED = (Verdict.CURE, Verdict.SHORTENS, Verdict.STOPGAP)
+CONFIRMED = (Efficacy.CURE, Efficacy.SHORTENS, Efficacy.STOPGAP)
 
 
-class Outcome(NamedTuple):
+class Rerun(NamedTuple):
     """What happened in one run. The times are None if an exception ended it."""
 
     has_failed: bool  # if an outage is explained, whether the run, unlike the user's, never recovered
@@ -73,9 +73,9 @@ class Trial:
     """
 
     change: Mitigation
-    table: Sequence[Outcome] = ()
-    confirming: Sequence[Outcome] = ()
-    verdict: Verdict = Verdict.NO_HELP
+    table: Sequence[Rerun] = ()
+    confirming: Sequence[Rerun] = ()
+    verdict: Efficacy = Efficacy.NO_HELP
     saved: float | None = None
     stretch: int | None = None
     failover_s: tuple[float, float] | None = None
@@ -111,12 +111,12 @@ def adds_downtime(trial: Trial, present: Trial) -> bool:
     return inf > trial.mean("downtime_s") > NOTABLE * present.mean("downtime_s") + 1
 
 
-def measure(signature: FailureSignature, tolerated: Collection[str], case: Case) -> Outcome:
+def measure(signature: FailureSignature, tolerated: Collection[str], case: Case) -> Rerun:
     """Run a test case, and return what speaks for and against its settings."""
     try:
         result = _for_judging(run_as_written(case, case["seed"], digest=False))
     except Exception:  # the setting is refused, or the protocol raises with it
-        return Outcome(signature.name == EXCEPTION, inf, objection="simulation-failed")
+        return Rerun(signature.name == EXCEPTION, inf, objection="simulation-failed")
     metrics = result.metrics
     downtime_s = metrics["downtime"] or 0
     if not metrics["not_recovered"]:  # how long a run waits in vain depends on the timeouts
@@ -134,7 +134,7 @@ def measure(signature: FailureSignature, tolerated: Collection[str], case: Case)
     if not has_failed:
         objections += _list_objections(result, signature.amount)
     against = (code for code in objections if code not in tolerated)
-    outcome = Outcome(has_failed, harm, amount, downtime_s, metrics["split_brain_time"], next(against, ""))
+    outcome = Rerun(has_failed, harm, amount, downtime_s, metrics["split_brain_time"], next(against, ""))
     limit = signature.condition if signature.period_ns else None
     trouble = filter(_asks_for_trouble, result.scenario.preconditions if result.scenario else ())
     return outcome._replace(

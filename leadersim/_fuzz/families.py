@@ -16,7 +16,7 @@ from leadersim._cases.oracle import (
     DEADLINE_FACTOR,
     STEPS_MAX,
     CaseFinding,
-    Trial,
+    LimitedCase,
     confirmed,
     first_finding,
     liveness_end_ns,
@@ -41,7 +41,7 @@ from sim.trace.records import BecameLeader, BecameServerLeader, RunEnded, get_st
 
 
 @dataclass(frozen=True, kw_only=True)
-class Counterexample(Trial):
+class Counterexample(LimitedCase):
     """A test case that violates a guarantee, before shrinking.
 
     Attributes:
@@ -98,7 +98,7 @@ class Family:
 
     target: FuzzTarget
     number: int
-    given: Trial | None = None
+    given: LimitedCase | None = None
     kind: Literal["scenarios", "options", "splits", "long", "recovery", "steps"] = "scenarios"
     cases: int = sys.maxsize
     limits: SearchLimits = field(default_factory=SearchLimits)
@@ -124,7 +124,7 @@ class CaseOutcome:
         evidence: What has happened in it, if it is a scenario that was judged in full.
     """
 
-    trial: Trial
+    trial: LimitedCase
     finding: CaseFinding | None = None
     elections: int = 0
     skip_reason: str = ""
@@ -198,15 +198,15 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
     elif family.kind == "options":
         yield from _run_option_cases(target, worker.scenarios, numbers)
     elif family.kind == "splits":
-        yield from (_run(target, Trial(worker.scenarios.split_case(number))) for number in numbers)
+        yield from (_run(target, LimitedCase(worker.scenarios.split_case(number))) for number in numbers)
     elif family.kind == "long":
         case = worker.scenarios.long_case(family.number, target.ignore)
-        yield _run(target, Trial(case, STEPS_MAX), is_long=True)
+        yield _run(target, LimitedCase(case, STEPS_MAX), is_long=True)
     elif family.kind == "recovery":
         yield from _run_recovery_cases(target, worker.scenarios, family.number)
     elif family.given is None:
         for case in map(worker.scenarios.case, numbers):
-            yield _run(target, Trial(case, step_budget(case)))
+            yield _run(target, LimitedCase(case, step_budget(case)))
     elif has_steps(family.given.case):
         yield _replay(target, family.given)
     else:
@@ -219,24 +219,24 @@ def _outcomes(family: Family, worker: _Worker) -> Iterator[CaseOutcome]:
 def _run_option_cases(target: FuzzTarget, scenarios: CaseGenerator, numbers: range) -> Iterator[CaseOutcome]:
     for number in numbers:
         if number < len(scenarios.options):
-            yield _run(target, Trial(scenarios.option_case(number), STEPS_MAX))
+            yield _run(target, LimitedCase(scenarios.option_case(number), STEPS_MAX))
 
 
 def _run_recovery_cases(target: FuzzTarget, scenarios: CaseGenerator, seed: int) -> Iterator[CaseOutcome]:
     longest = scenarios.longest_outage(seed, target.ignore)
     deadline_ns = DEADLINE_FACTOR * duration(longest["liveness"]["within"])
-    outcome = _run(target, Trial(longest, STEPS_MAX), is_long=True)
+    outcome = _run(target, LimitedCase(longest, STEPS_MAX), is_long=True)
     yield outcome
     if longer := with_longer_outage(longest, outcome.evidence.slowest_recovery_ns, deadline_ns):
-        yield _run(target, Trial(longer, DEADLINE_FACTOR * STEPS_MAX), is_long=True)
+        yield _run(target, LimitedCase(longer, DEADLINE_FACTOR * STEPS_MAX), is_long=True)
     tolerates_any_pause = scenarios.long_case_assumptions.pause_ns is None
     if tolerates_any_pause:
         for case in list_simultaneous_resumes(longest, deadline_ns):
-            yield _run(target, Trial(case, STEPS_MAX), is_long=True)
+            yield _run(target, LimitedCase(case, STEPS_MAX), is_long=True)
     for case in scenarios.list_smallest_cases(seed, target.ignore):
-        yield _run(target, Trial(case, STEPS_MAX), is_long=True)
+        yield _run(target, LimitedCase(case, STEPS_MAX), is_long=True)
     for case in scenarios.list_deaf_cases(seed):
-        yield _run(target, Trial(case, STEPS_MAX))
+        yield _run(target, LimitedCase(case, STEPS_MAX))
 
 
 @quiet_collector()  # the simulated world becomes garbage only when the result of `explore` is dropped
@@ -245,12 +245,15 @@ def _explore(target: FuzzTarget, cases: StepCases, number: int) -> CaseOutcome:
     work = round(STEP_WORK * ran.execution.events)
     if ran.finding is None or ran.finding.property in target.ignore:
         return CaseOutcome(
-            Trial({"steps": []}), elections=ran.elections, work=work, may_be_stuck=ran.execution.may_be_stuck
+            LimitedCase({"steps": []}),
+            elections=ran.elections,
+            work=work,
+            may_be_stuck=ran.execution.may_be_stuck,
         )
-    return CaseOutcome(Trial(cases.written(ran.execution), 0), ran.finding, ran.elections, work=work)
+    return CaseOutcome(LimitedCase(cases.written(ran.execution), 0), ran.finding, ran.elections, work=work)
 
 
-def _replay(target: FuzzTarget, trial: Trial) -> CaseOutcome:
+def _replay(target: FuzzTarget, trial: LimitedCase) -> CaseOutcome:
     ignore = [name for name in (*trial.case.get("ignore", ()), *target.ignore) if name != EXCEPTION]
     trial = replace(trial, case=trial.case | {"ignore": list(dict.fromkeys(ignore))})
     replayer = Replayer(load_steps(trial.case))
@@ -260,7 +263,7 @@ def _replay(target: FuzzTarget, trial: Trial) -> CaseOutcome:
     return CaseOutcome(trial, skip_reason=reason, is_incomplete=bool(reason))
 
 
-def _run(target: FuzzTarget, trial: Trial, is_long: bool = False) -> CaseOutcome:
+def _run(target: FuzzTarget, trial: LimitedCase, is_long: bool = False) -> CaseOutcome:
     trial = replace(trial, ignore=target.ignore)
     attempt = None
     try:
@@ -300,7 +303,7 @@ def _list_missed_faults(attempt: Attempt) -> list[str]:
     return [fault.name for fault in Facts(attempt.run).listed_faults if not (fault.hits or fault.random)]
 
 
-def _unchecked(trial: Trial, attempt: Attempt) -> str:
+def _unchecked(trial: LimitedCase, attempt: Attempt) -> str:
     """Return which part of a user's scenario did not run, or "" if all of it did."""
     end = attempt.run.records[-1]
     if isinstance(end, RunEnded) and "progress" in end.checked:  # the run ends once each contender has led

@@ -73,17 +73,21 @@ class Collector:
     def estimate_waits_s(self) -> dict[Key, float]:
         """Return how long the missing runs of each configuration will take. Another thread may call this.
 
-        The result is empty until that is known. A configuration without runs counts as an average one.
+        The result is empty until that is known. A configuration without runs is taken to simulate a second
+        as fast as the others do.
         """
+        lengths_ns = {row.key: row.scenario.duration_ns for row in self.plan.configurations}
         per_run_s = {key: median_low(waits.copy()) for key, waits in self._waits_s.copy().items() if waits}
         elapsed_s = monotonic() - self._started_s
         if per_run_s:
-            usual_s = fmean(per_run_s.values())
+            per_ns_s = fmean(wait_s / lengths_ns[key] for key, wait_s in per_run_s.items())
         elif elapsed_s > _START_UP_S and (share := read_progress()):
-            usual_s = elapsed_s / share / self.plan.count_workers(self._jobs)
+            first_ns = next(iter(lengths_ns.values()))
+            per_ns_s = elapsed_s / share / self.plan.count_workers(self._jobs) / first_ns
         else:
             return {}
         waits_s = {}
         for key, count in self.plan.seeds.counts.items():
-            waits_s[key] = (count - self.tables[key].count("runs")) * per_run_s.get(key, usual_s)
+            missing = count - self.tables[key].count("runs")
+            waits_s[key] = missing * per_run_s.get(key, per_ns_s * lengths_ns[key])
         return waits_s

@@ -12,7 +12,7 @@ from typing import Any
 
 from protocols.api import Entry, Host, record
 from protocols.zookeeper.messages import Txn, epoch_of
-from protocols.zookeeper.tree import DataTree, Outcome
+from protocols.zookeeper.tree import DataTree, TransactionResult
 
 
 @dataclass(slots=True, eq=False)
@@ -153,7 +153,7 @@ class History:
     """
 
     def __init__(
-        self, host: Host, storage: ZooKeeperStorage, applied: Callable[[Txn, Outcome], None]
+        self, host: Host, storage: ZooKeeperStorage, applied: Callable[[Txn, TransactionResult], None]
     ) -> None:
         self._host = host
         self._applied = applied

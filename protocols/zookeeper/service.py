@@ -33,7 +33,7 @@ from protocols.zookeeper.messages import (
 )
 from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.server import Leader, QuorumPeer, Service
-from protocols.zookeeper.tree import Outcome, SessionTracker
+from protocols.zookeeper.tree import SessionTracker, TransactionResult
 
 SECRET = 0xB3415C00
 """The constant from which session passwords are derived (ZooKeeperServer.superSecret)."""
@@ -283,7 +283,7 @@ class ClientService(Service):
             self._answer(client, xid, error, value)
             self._serve(client)
 
-    def on_apply(self, txn: Txn, outcome: Outcome) -> None:
+    def on_apply(self, txn: Txn, outcome: TransactionResult) -> None:
         """Fire the watches that a transaction triggers, and reply if its client is connected here.
 
         The watches come first, so that no client sees the new state before its watch event.
@@ -302,7 +302,7 @@ class ClientService(Service):
             case _:
                 self._on_write_applied(txn, outcome)
 
-    def _on_write_applied(self, txn: Txn, outcome: Outcome) -> None:
+    def _on_write_applied(self, txn: Txn, outcome: TransactionResult) -> None:
         client = self.sessions.get(txn.session)
         if client is None:
             return
@@ -409,7 +409,7 @@ class KeyValueService(Service):
         if not is_retry:
             leader.propose(0, request.serial, request)
 
-    def on_apply(self, txn: Txn, outcome: Outcome) -> None:
+    def on_apply(self, txn: Txn, outcome: TransactionResult) -> None:
         """Answer the client, if its command was proposed here."""
         key = txn.operation.client, txn.operation.serial
         if key in self._waiting:

@@ -40,7 +40,7 @@ class Znode:
 
 
 @dataclass(frozen=True, slots=True)
-class Outcome:
+class TransactionResult:
     """The result of a transaction: an error code ("" on success), a value, and events for watches."""
 
     error: str = ""
@@ -70,25 +70,25 @@ class DataTree:
         self.children: dict[str, dict[str, None]] = {"": {}}  # paths, in the order of creation
         self.sessions: dict[int, int] = {}  # id -> timeout in ns
         self.values = KeyValue()
-        self._operations: dict[str, Callable[..., Outcome]] = {
+        self._operations: dict[str, Callable[..., TransactionResult]] = {
             "create": self._create,
             "delete": self._delete,
             "delete_lock": self._delete_lock,
             "set_data": self._set_data,
             "create_session": self._create_session,
             "close_session": self._close_session,
-            "error": lambda txn, error: Outcome(error),  # the leader has rejected the request
+            "error": lambda txn, error: TransactionResult(error),  # the leader has rejected the request
         }
 
-    def apply(self, txn: Txn) -> Outcome:
+    def apply(self, txn: Txn) -> TransactionResult:
         """Execute a transaction."""
         operation = txn.operation
         if type(operation) is Request:
-            return Outcome(value=self.values.apply(operation))
+            return TransactionResult(value=self.values.apply(operation))
         name, *arguments = operation
         needs_session = name not in ("create_session", "delete_lock")
         if needs_session and txn.session not in self.sessions:
-            return Outcome("session_expired")
+            return TransactionResult("session_expired")
         return self._operations[name](txn, *arguments)
 
     def read(self, name: str, path: str) -> tuple[str, object]:
@@ -108,17 +108,19 @@ class DataTree:
 
     # Znodes -------------------------------------------------------------------------------------
 
-    def _create(self, txn: Txn, path: str, data: object, ephemeral: bool, sequential: bool) -> Outcome:
+    def _create(
+        self, txn: Txn, path: str, data: object, ephemeral: bool, sequential: bool
+    ) -> TransactionResult:
         parent_path = parent_of(path)
         parent = self.nodes.get(parent_path)
         if parent is None:
-            return Outcome("no_node")
+            return TransactionResult("no_node")
         if parent.owner:
-            return Outcome("no_children_for_ephemerals")
+            return TransactionResult("no_children_for_ephemerals")
         if sequential:
             path = f"{path}{parent.created_children:0{SEQUENCE_DIGITS}d}"
         if path in self.nodes:
-            return Outcome("node_exists")
+            return TransactionResult("node_exists")
         owner = txn.session if ephemeral else 0
         self.nodes[path] = Znode(
             data,
@@ -134,30 +136,32 @@ class DataTree:
         self.nodes[parent_path] = replace(
             parent, pzxid=txn.zxid, created_children=parent.created_children + 1
         )
-        return Outcome(value=(path, txn.zxid), events=(("created", path), ("children", parent_path)))
+        return TransactionResult(
+            value=(path, txn.zxid), events=(("created", path), ("children", parent_path))
+        )
 
-    def _delete(self, txn: Txn, path: str, version: int) -> Outcome:
+    def _delete(self, txn: Txn, path: str, version: int) -> TransactionResult:
         error = self._check_version(path, version)
         if error:
-            return Outcome(error)
+            return TransactionResult(error)
         if self.children[path]:
-            return Outcome("not_empty")
-        return Outcome(events=self._remove(path, txn.zxid))
+            return TransactionResult("not_empty")
+        return TransactionResult(events=self._remove(path, txn.zxid))
 
-    def _delete_lock(self, txn: Txn, owners: tuple[tuple[str, str], ...]) -> Outcome:
+    def _delete_lock(self, txn: Txn, owners: tuple[tuple[str, str], ...]) -> TransactionResult:
         """Remove ephemeral znodes for an operator, and return the owners of those that still existed."""
         found = {path: owner for path, owner in owners if path in self.nodes}
-        return Outcome(value=tuple(found.values()), events=self._remove_all(found, txn.zxid))
+        return TransactionResult(value=tuple(found.values()), events=self._remove_all(found, txn.zxid))
 
-    def _set_data(self, txn: Txn, path: str, data: object, version: int) -> Outcome:
+    def _set_data(self, txn: Txn, path: str, data: object, version: int) -> TransactionResult:
         error = self._check_version(path, version)
         if error:
-            return Outcome(error)
+            return TransactionResult(error)
         node = self.nodes[path]
         self.nodes[path] = replace(
             node, data=data, mzxid=txn.zxid, mtime_ms=txn.time_ms, version=node.version + 1
         )
-        return Outcome(value=node.version + 1, events=(("changed", path),))
+        return TransactionResult(value=node.version + 1, events=(("changed", path),))
 
     def _check_version(self, path: str, version: int) -> str:
         """Return an error code if the znode is absent or has another version, and "" otherwise."""
@@ -180,16 +184,16 @@ class DataTree:
 
     # Sessions -----------------------------------------------------------------------------------
 
-    def _create_session(self, txn: Txn, timeout: int) -> Outcome:
+    def _create_session(self, txn: Txn, timeout: int) -> TransactionResult:
         """Open a session; its id is the zxid of this transaction."""
         self.sessions[txn.zxid] = timeout
-        return Outcome(value=txn.zxid)
+        return TransactionResult(value=txn.zxid)
 
-    def _close_session(self, txn: Txn) -> Outcome:
+    def _close_session(self, txn: Txn) -> TransactionResult:
         """End a session and remove its ephemeral nodes, in one transaction."""
         del self.sessions[txn.session]
         paths = [path for path, node in self.nodes.items() if node.owner == txn.session]
-        return Outcome(events=self._remove_all(paths, txn.zxid))
+        return TransactionResult(events=self._remove_all(paths, txn.zxid))
 
     # Snapshots ----------------------------------------------------------------------------------
 

@@ -30,14 +30,6 @@ def respell_faults(document: Document) -> None:
     document.values["faults"] = tuple(respelled)
 
 
-def respell_path(document: Document, path: Path) -> Path:
-    """Return the current path of an override, such as `faults.0.for` for `faults.0.restart_after`."""
-    match path, document.values.get("faults"):
-        case ("faults", int(index), str(key), *rest), tuple(faults) if index < len(faults):
-            return "faults", index, _list_old_keys(faults[index]).get(key, key), *rest
-    return path
-
-
 def _list_old_keys(fault: object) -> dict[str, str]:
     """Return the current name for each old key that this fault may have."""
     kinds = [FAULTS[key] for key in fault if key in FAULTS] if isinstance(fault, Mapping) else []

@@ -8,7 +8,7 @@ import numpy as np
 import pytest
 from scipy.stats import binom
 
-from analysis.confidence import Estimate, is_rarer, mean, proportion, quantile
+from analysis.confidence import Estimate, is_positive, is_rarer, mean, proportion, quantile
 
 
 def test_the_limits_of_a_median_are_those_of_the_sign_test() -> None:
@@ -56,6 +56,12 @@ def test_a_count_is_rarer_if_chance_would_hardly_make_it_so() -> None:
     # Among many runs each failure is a coin: four on one side in 1 of 16 cases, five in 1 of 32.
     assert not is_rarer(0, 4, 1000)
     assert is_rarer(0, 5, 1000)
+
+
+def test_paired_differences_are_positive_beyond_the_table_value_of_t() -> None:
+    """With two degrees of freedom that is 6.965, and m - 1, m, m + 1 have t = 1.732 m."""
+    assert is_positive([3.1, 4.1, 5.1])
+    assert not is_positive([3.0, 4.0, 5.0])
 
 
 def test_nothing_in_a_hundred_runs_can_still_be_four_in_a_hundred() -> None:

@@ -31,7 +31,7 @@ from protocols.zookeeper.recipes import (
     unless,
 )
 from protocols.zookeeper.server import Follower, Leader, Learner
-from protocols.zookeeper.tree import DataTree, Outcome, SessionTracker
+from protocols.zookeeper.tree import DataTree, SessionTracker, TransactionResult
 from sim.cluster.topology import Topology
 from sim.run import build
 from sim.trace.records import BecameLeader, Violated
@@ -139,9 +139,13 @@ class Undead(DataTree):
 class TakesAnother(DataTree):
     """Z11b: closing a session deletes another session's znode."""
 
-    def _close_session(self, txn: Txn) -> Outcome:
+    def _close_session(self, txn: Txn) -> TransactionResult:
         others = [path for path, node in self.nodes.items() if node.owner not in (0, txn.session)]
-        return Outcome(events=self._remove(others[0], txn.zxid)) if others else super()._close_session(txn)
+        return (
+            TransactionResult(events=self._remove(others[0], txn.zxid))
+            if others
+            else super()._close_session(txn)
+        )
 
 
 class WallClock(SessionTracker):

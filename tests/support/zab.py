@@ -32,7 +32,7 @@ from protocols.zookeeper.messages import (
 )
 from protocols.zookeeper.parameters import ZabParameters
 from protocols.zookeeper.server import Leader, QuorumPeer, Service
-from protocols.zookeeper.tree import DataTree, Outcome
+from protocols.zookeeper.tree import DataTree, TransactionResult
 from tests.support.bench import Bench
 from tests.support.zookeeper import NO_STEP_TIME
 
@@ -128,7 +128,7 @@ class RecordingService(Service):
     def stop(self) -> None:
         self.calls.append(("stop",))
 
-    def on_apply(self, txn: Txn, outcome: Outcome) -> None:
+    def on_apply(self, txn: Txn, outcome: TransactionResult) -> None:
         self.calls.append(("apply", txn.zxid))
 
     def on_packet(self, connection: Connection, packet: object) -> None:

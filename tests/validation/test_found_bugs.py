@@ -6,7 +6,7 @@ from importlib.util import find_spec
 
 from leadersim._fuzz.service_results import Cause
 from validation.bugs import page
-from validation.bugs.found.catalogue import FINDS, FOLDER, Outcome
+from validation.bugs.found.catalogue import FINDS, FOLDER, Consequence
 from validation.bugs.found.check import ends_like
 from validation.bugs.found.real.servers import SERVERS
 from validation.conformance.page import with_sections
@@ -31,11 +31,11 @@ def test_a_find_is_not_mistaken_for_another_kind_of_failure() -> None:
     two_holders, stuck = Cause("exclusive_leadership"), Cause("progress", ("lock.py:12 in acquire",))
     never_elected = Cause("convergence")
 
-    def matching(ends_at: str | Outcome) -> list[Cause]:
+    def matching(ends_at: str | Consequence) -> list[Cause]:
         find = replace(FINDS[0], ends_at=ends_at)
         return [cause for cause in (two_holders, stuck, never_elected) if ends_like(cause, find)]
 
-    assert matching(Outcome.TWO_HOLDERS) == [two_holders]
-    assert matching(Outcome.NO_LEADER) == [stuck, never_elected]
+    assert matching(Consequence.TWO_HOLDERS) == [two_holders]
+    assert matching(Consequence.NO_LEADER) == [stuck, never_elected]
     assert matching("lock.py:12") == [stuck]
     assert matching("lock.py:1") == []

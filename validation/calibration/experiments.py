@@ -26,7 +26,7 @@ from validation.calibration.statistics import STATISTICS
 
 Settings = Mapping[str, Any]
 Numbers = Sequence[float]
-Verdict = Literal["pass", "miss", "explained", "prediction"]
+Agreement = Literal["pass", "miss", "explained", "prediction"]
 
 
 @dataclass(frozen=True, slots=True, kw_only=True)
@@ -78,7 +78,7 @@ class Row:
     known: float | None
     simulated: Estimate
     accepted: str
-    verdict: Verdict
+    verdict: Agreement
 
 
 def published() -> list[Experiment]:
@@ -246,10 +246,10 @@ def judge(series: Series, runs: Sequence[Numbers], quick: bool = False, baseline
     for statistic, text in (*series.expect.items(), *series.claims.items()):
         found = _estimate(series, statistic, values, runs, baseline)
         known: float | None = None
-        verdict: Verdict = "prediction"
+        verdict: Agreement = "prediction"
         if text is not None:
             known, least, most = accepted(text, _known(series, statistic))
-            otherwise: Verdict = "explained" if series.claims.get(statistic) == text else "miss"
+            otherwise: Agreement = "explained" if series.claims.get(statistic) == text else "miss"
             verdict = "pass" if _reaches(found, least, most, quick) else otherwise
         unit = _UNITS.get(statistic, series.unit)
         rows.append(Row(series.name, statistic, unit, known, found, text or "", verdict))

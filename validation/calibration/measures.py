@@ -106,7 +106,7 @@ Numbers = tuple[float | None, ...]
 
 
 @dataclass(frozen=True, slots=True)
-class Trial:
+class Episode:
     """Everything from one fault to the next; `leader` led when it came.
 
     `led_ms` is the election time after the fault as users see it, or None if there is none.
@@ -128,7 +128,7 @@ class Trial:
         return next(((at_ns - self.fault_ns) / MS for at_ns in times_ns), None)
 
 
-def trials(result: Result) -> list[Trial]:
+def trials(result: Result) -> list[Episode]:
     """Return the trials of a run, which follow each other in one world; none before somebody led.
 
     Processes live on and keep the phases of their ticks, or start again. So the trials of a run resemble
@@ -145,7 +145,7 @@ def trials(result: Result) -> list[Trial]:
             changes = (each for each in result.metrics.facts.leader_changes if each.fault is records[start])
             election = next((change.election for change in changes), None)
             led_ms = election.value * 1000 if election and not election.censored else None
-            found.append(Trial(leader, records[start].at_ns, records[start + 1 : stop], led_ms))
+            found.append(Episode(leader, records[start].at_ns, records[start + 1 : stop], led_ms))
     return found
 
 
@@ -178,7 +178,7 @@ def several_campaigns_share(result: Result) -> Numbers:
     )
 
 
-def _campaigns(trial: Trial, led_ms: float) -> int:
+def _campaigns(trial: Episode, led_ms: float) -> int:
     """Return how many campaigns there were, of others than the old leader, until another one led."""
     others = (r for r in trial.records if type(r) is Campaigned and r.node != trial.leader)
     return sum((r.at_ns - trial.fault_ns) / MS <= led_ms for r in others)
@@ -194,7 +194,7 @@ def acknowledged_writes(result: Result) -> Numbers:
     return tuple(_acknowledged(writes, trial) for trial in trials(result))
 
 
-def _acknowledged(writes: Sequence[Operation], trial: Trial) -> float | None:
+def _acknowledged(writes: Sequence[Operation], trial: Episode) -> float | None:
     ended_ns = next((r.at_ns for r in trial.records if type(r) is FaultEnded), math.inf)
     late = [each for each in writes if trial.fault_ns <= each.at_ns < ended_ns]
     if all(each.node not in ("", trial.leader) for each in late):

@@ -29,7 +29,7 @@ STANDARD_ERRORS = 3.3
 """What counts as sampling error. Chance exceeds it once in a thousand comparisons, and we make hundreds."""
 
 
-class Outcome(NamedTuple):
+class RunOutcome(NamedTuple):
     """What happened in one run, from the start of its fault.
 
     Attributes:
@@ -44,7 +44,7 @@ class Outcome(NamedTuple):
     split_brain_ms: int
 
 
-def measure(records: Iterable[Any], end_ns: int, blocks_ms: float = 0) -> Outcome:
+def measure(records: Iterable[Any], end_ns: int, blocks_ms: float = 0) -> RunOutcome:
     """Return the outcome of a run, ignoring what happened after `end_ns`."""
     leaders: set[str] = set()
     paused: set[str] = set()
@@ -73,10 +73,10 @@ def measure(records: Iterable[Any], end_ns: int, blocks_ms: float = 0) -> Outcom
             case Resumed():
                 paused.discard(record.node)
     split_ns += (end_ns - now_ns) * (len(leaders - paused) > 1)
-    return Outcome(failover_ms, lost, round(split_ns / MS))
+    return RunOutcome(failover_ms, lost, round(split_ns / MS))
 
 
-def outcomes(combination: Combination, seeds: Iterable[int], real: bool = False) -> Iterator[Outcome]:
+def outcomes(combination: Combination, seeds: Iterable[int], real: bool = False) -> Iterator[RunOutcome]:
     """Run the model, or the real library, once for each seed."""
     scenario = from_dict(combination.scenario(real))
     for seed in seeds:
@@ -93,24 +93,24 @@ def _key(combination: Combination) -> list[str]:
     return [combination.fault, combination.changes, f"{checksum:08x}"]
 
 
-def write(library: Library, results: Iterable[tuple[Combination, Sequence[Outcome]]]) -> None:
+def write(library: Library, results: Iterable[tuple[Combination, Sequence[RunOutcome]]]) -> None:
     """Write a library's table. A cell of results has one value for each seed, and `-` for None."""
     with (TABLES / f"{library.name}.csv").open("w", encoding="utf-8", newline="") as file:
         table = csv.writer(file, lineterminator="\n")
-        table.writerow(["fault", "settings", "scenario", *Outcome._fields])
+        table.writerow(["fault", "settings", "scenario", *RunOutcome._fields])
         for combination, runs in results:
             cells = [" ".join(map(str, column)).replace("None", "-") for column in zip(*runs, strict=True)]
             table.writerow([*_key(combination), *cells])
 
 
-def recorded(combination: Combination) -> list[Outcome]:
+def recorded(combination: Combination) -> list[RunOutcome]:
     """Return the real library's outcomes from its table, or none if the table lacks this scenario."""
     path, key = TABLES / f"{combination.library.name}.csv", _key(combination)
     for row in csv.reader(path.read_text("utf-8").splitlines() if path.exists() else ()):
         if row[:3] == key:
             runs = zip(*map(str.split, row[3:]), strict=True)
             return [
-                Outcome(None if time == "-" else int(time), int(lost), int(split))
+                RunOutcome(None if time == "-" else int(time), int(lost), int(split))
                 for time, lost, split in runs
             ]
     return []
@@ -119,7 +119,7 @@ def recorded(combination: Combination) -> list[Outcome]:
 # Comparison ---------------------------------------------------------------------------------------
 
 
-def failovers(runs: Iterable[Outcome]) -> list[int]:
+def failovers(runs: Iterable[RunOutcome]) -> list[int]:
     """Return the failover times of the runs that had one."""
     return [run.failover_ms for run in runs if run.failover_ms is not None]
 
@@ -149,7 +149,7 @@ def means_agree(real: Sequence[int], model: Sequence[int]) -> bool:
 
 QUANTILES = {"median failover": 0.5, "p90 failover": 0.9}
 """The quantiles of the failover time that are compared."""
-COUNTS: dict[str, Callable[[Outcome], int]] = {
+COUNTS: dict[str, Callable[[RunOutcome], int]] = {
     "new leader": lambda run: int(run.failover_ms is not None),
     "lost leadership": lambda run: run.lost,
     "split brain": lambda run: int(run.split_brain_ms > 0),
@@ -157,7 +157,7 @@ COUNTS: dict[str, Callable[[Outcome], int]] = {
 """The measures whose means are compared."""
 
 
-def differences(real: Sequence[Outcome], model: Sequence[Outcome]) -> list[str]:
+def differences(real: Sequence[RunOutcome], model: Sequence[RunOutcome]) -> list[str]:
     """Return the names of the measures in which the model differs from the library."""
     names = [
         name
@@ -169,14 +169,14 @@ def differences(real: Sequence[Outcome], model: Sequence[Outcome]) -> list[str]:
     ]
 
 
-def misses_split_brain(combination: Combination, real: Iterable[Outcome], seeds: int = 1000) -> bool:
+def misses_split_brain(combination: Combination, real: Iterable[RunOutcome], seeds: int = 1000) -> bool:
     """Return whether the library has split brain and the model has none in so many runs."""
     if not any(run.split_brain_ms for run in real):
         return False
     return not any(run.split_brain_ms for run in outcomes(combination, range(seeds)))
 
 
-def cells(runs: Sequence[Outcome]) -> list[str]:
+def cells(runs: Sequence[RunOutcome]) -> list[str]:
     """Return the quantiles of the failover time, and the mean of each count."""
     times = failovers(runs)
     return [

@@ -11,7 +11,7 @@ import click
 import leadersim
 from sim.interface import one_call
 from sim.run import simulate
-from validation.conformance.outcomes import MODEL_SEEDS, SEEDS, Outcome, cells, differences, measure
+from validation.conformance.outcomes import MODEL_SEEDS, SEEDS, RunOutcome, cells, differences, measure
 from validation.libraries import specs
 
 FOLDER = Path(__file__).parent
@@ -50,7 +50,7 @@ def confirm_raft_io() -> Iterator[bool]:
 
 
 @one_call()  # so that the runs share an adapter
-def run_outcomes(protocol: str, fault: str, pre_vote: bool, seeds: int) -> list[Outcome]:
+def run_outcomes(protocol: str, fault: str, pre_vote: bool, seeds: int) -> list[RunOutcome]:
     """Return what follows a fault of the leader, under a workload that lets its log diverge."""
     scenario = leadersim.from_dict(
         {

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._cases.oracle import CaseFinding, Confirmation
+from leadersim._cases.oracle import CaseFinding, Ruling
 from leadersim._cli import status
 from leadersim._fuzz import budget, families, fuzzer, search
 from leadersim._fuzz.scenarios.generate import GROUP_SIZE
@@ -65,10 +65,10 @@ def test_an_unconfirmed_failure_is_inconclusive(
     """One unconfirmed failure makes the search inconclusive, although the other test case passes."""
     is_late = iter([False, True])
 
-    def confirmed(*_: Any) -> Confirmation:
+    def confirmed(*_: Any) -> Ruling:
         if next(is_late, False):
             raise OutOfTime
-        return Confirmation(None)
+        return Ruling(None)
 
     monkeypatch.setattr(families, "confirmed", confirmed)
     monkeypatch.setattr(families, "first_finding", lambda _: CaseFinding("convergence", "leaderless", 0))

@@ -8,7 +8,7 @@ from typing import Any
 import pytest
 
 import leadersim
-from leadersim._cases.oracle import Trial, judge, run_trial, with_extended_deadline
+from leadersim._cases.oracle import LimitedCase, judge, run_trial, with_extended_deadline
 from leadersim._cli import status
 from leadersim._fuzz import search
 from leadersim._fuzz.corpus import Corpus
@@ -84,7 +84,7 @@ def test_a_longer_deadline_does_not_change_the_faults() -> None:
     case = scenario([churn], seed=1, duration="4s", liveness={"heal_at": "3s", "within": "100ms"})
 
     def crashes(case: dict[str, Any]) -> list[Any]:
-        return [each for each in run_trial(Trial(case, 9000)).run.records if type(each) is Crashed]
+        return [each for each in run_trial(LimitedCase(case, 9000)).run.records if type(each) is Crashed]
 
     assert crashes(with_extended_deadline(case)) == crashes(case)
 

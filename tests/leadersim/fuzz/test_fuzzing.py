@@ -15,7 +15,7 @@ from leadersim._cases.editing import put, walk, without, without_faults
 from leadersim._cases.oracle import (
     STEPS,
     CaseFinding,
-    Trial,
+    LimitedCase,
     check_case,
     judge,
     run_trial,
@@ -222,7 +222,7 @@ def test_drift_leaves_most_cases_within_a_bound_on_the_error_of_wall_clocks() ->
     """A case that has left the fault model can show no bug."""
     cases = map(CaseGenerator("lease").split_case, range(20))
 
-    assert sum(bool(run_trial(Trial(case)).broken_assumption) for case in cases) < 10
+    assert sum(bool(run_trial(LimitedCase(case)).broken_assumption) for case in cases) < 10
 
 
 @pytest.fixture(scope="module")

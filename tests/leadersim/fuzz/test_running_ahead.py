@@ -4,7 +4,7 @@ from pathlib import Path
 
 import pytest
 
-from leadersim._cases.oracle import Trial
+from leadersim._cases.oracle import LimitedCase
 from leadersim._fuzz import budget, search
 from leadersim._fuzz.corpus import Corpus
 from leadersim._fuzz.families import CaseOutcome, Family, FamilyResult, FuzzTarget
@@ -25,7 +25,7 @@ def record_search(pool: Pool, scenario: Path) -> list[tuple[str, object]]:
     take = FuzzSearch._take
 
     def pretend(family: Family) -> FamilyResult:
-        trial = family.given or Trial({"name": family.kind, "seed": family.number})
+        trial = family.given or LimitedCase({"name": family.kind, "seed": family.number})
         history.append(("run", trial.case))
         return FamilyResult([CaseOutcome(trial, work=20_000 + family.number)], used_s=0, left_s=1)
 

@@ -46,6 +46,14 @@ def test_the_estimate_follows_the_typical_run_and_not_the_slow_first_one():
     assert collector.estimate_waits_s() == {row.key: 20 * 0.5}
 
 
+def test_a_row_without_runs_is_expected_to_take_longer_if_it_simulates_more():
+    collector = Collector(plan(IDLE, seeds=range(10), vary={"duration": ["10s", "1min"]}))
+    short, long = collector.plan.configurations
+
+    collector.add(Batch(short, Chunk({"runs": [{"verdict": "pass"}] * 10}), True, (), 0.5))
+    assert collector.estimate_waits_s() == pytest.approx({short.key: 0, long.key: 10 * 6 * 0.5})
+
+
 @pytest.fixture
 def slow_file(tmp_path, monkeypatch):
     """Write a scenario whose seed 9 takes until the wait has been described."""

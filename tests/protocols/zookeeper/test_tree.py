@@ -5,7 +5,7 @@ import pytest
 from protocols.api import Request
 from protocols.testing import Noted, RecordingHost
 from protocols.zookeeper.messages import Txn
-from protocols.zookeeper.tree import ANY_VERSION, DataTree, Outcome, SessionTracker, Znode
+from protocols.zookeeper.tree import ANY_VERSION, DataTree, SessionTracker, TransactionResult, Znode
 
 
 class Tree(DataTree):
@@ -17,14 +17,14 @@ class Tree(DataTree):
         self.do(0, "create_session", 4_000)
         self.do(0, "create_session", 4_000)
 
-    def do(self, session: int, *operation: object) -> Outcome:
+    def do(self, session: int, *operation: object) -> TransactionResult:
         """Apply the next transaction."""
         self.zxid += 1
         return self.apply(Txn(self.zxid, session, 0, operation))
 
     def create(
         self, path: str, session: int = 1, ephemeral: bool = False, sequential: bool = False
-    ) -> Outcome:
+    ) -> TransactionResult:
         """Create a znode with the data "data"."""
         return self.do(session, "create", path, "data", ephemeral, sequential)
 
@@ -37,7 +37,7 @@ def test_a_create_returns_the_path_and_czxid_and_changes_the_parents_children() 
 
     outcome = tree.create("/a")
 
-    assert outcome == Outcome(value=("/a", 3), events=(("created", "/a"), ("children", "")))
+    assert outcome == TransactionResult(value=("/a", 3), events=(("created", "/a"), ("children", "")))
     assert tree.nodes["/a"] == Znode("data", owner=0, czxid=3, mzxid=3, pzxid=3, version=0)
     assert tree.nodes[""] == Znode(None, owner=0, czxid=0, mzxid=0, pzxid=3, created_children=1)
 
@@ -62,7 +62,7 @@ def test_set_data_changes_only_the_data_the_version_and_the_mzxid() -> None:
 
     outcome = tree.do(2, "set_data", "/a", "new", 1)
 
-    assert outcome == Outcome(value=2, events=(("changed", "/a"),))
+    assert outcome == TransactionResult(value=2, events=(("changed", "/a"),))
     assert tree.nodes["/a"] == Znode("new", owner=1, czxid=3, mzxid=5, pzxid=3, version=2)
 
 
@@ -74,7 +74,7 @@ def test_any_session_may_delete_a_znode_with_its_current_version_or_any_version(
 
     outcome = tree.do(2, "delete", "/a", version)
 
-    assert outcome == Outcome(events=(("deleted", "/a"), ("children", "")))
+    assert outcome == TransactionResult(events=(("deleted", "/a"), ("children", "")))
     assert (list(tree.nodes), tree.children) == ([""], {"": {}})
     assert tree.nodes[""].pzxid == tree.zxid
 
@@ -108,7 +108,7 @@ def test_an_invalid_write_returns_its_error_code_and_changes_nothing(
     tree.do(1, "set_data", "/p/ephemeral", "version 1", 0)
     before = tree.snapshot()
 
-    assert tree.do(session, *operation) == Outcome(error)
+    assert tree.do(session, *operation) == TransactionResult(error)
     assert tree.snapshot() == before
 
 
@@ -142,7 +142,7 @@ def test_delete_lock_skips_the_znodes_that_are_already_gone() -> None:
 
     outcome = tree.do(0, "delete_lock", (("/gone", "n2"), ("/a", "n1")))
 
-    assert outcome == Outcome(value=("n1",), events=(("deleted", "/a"), ("children", "")))
+    assert outcome == TransactionResult(value=("n1",), events=(("deleted", "/a"), ("children", "")))
     assert tree.nodes[""].pzxid == tree.zxid
 
 

@@ -30,7 +30,6 @@ faults:
         ([], []),
         (["warm_up=auto"], ["warm_up=auto"]),
         (["faults.0.for=2s"], ["faults.0.for=2s"]),
-        (["faults.0.restart_after=2s", "faults.1.nodes=n2"], ["faults.0.for=2s", "faults.1.node=n2"]),
         (["faults.2={at: 3s, stop: n2, restart_after: 1s}"], ["faults.2={at: 3s, stop: n2, for: 1s}"]),
     ],
 )

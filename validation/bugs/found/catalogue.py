@@ -19,7 +19,7 @@ import yaml
 FOLDER = Path(__file__).parent
 
 
-class Outcome(Enum):
+class Consequence(Enum):
     """A failure that happens at no line of a library. Its value lists the properties that report it."""
 
     TWO_HOLDERS = ("exclusive_leadership",)
@@ -55,7 +55,7 @@ class Find:
     requirements: tuple[str, ...]
     server: str | None
     faulty_line: str
-    ends_at: str | Outcome
+    ends_at: str | Consequence
     cases: int
     description: str
     fix: str
@@ -97,7 +97,7 @@ FINDS = (
         requirements=("pysyncobj==0.3.17",),
         server=None,
         faulty_line="pysyncobj/syncobj.py:1004 in __onMessageReceived",
-        ends_at=Outcome.LOST_WRITE,
+        ends_at=Consequence.LOST_WRITE,
         cases=200,
         description="A follower cuts its log before it appends a batch, even if the batch repeats what it "
         "has and nothing conflicts. The leader has already counted the entries behind that batch. If the "
@@ -120,7 +120,7 @@ FINDS = (
         requirements=("pysyncobj==0.3.17",),
         server=None,
         faulty_line="pysyncobj/syncobj.py:1033 in __onMessageReceived",
-        ends_at=Outcome.LOST_WRITE,
+        ends_at=Consequence.LOST_WRITE,
         cases=40,
         description="A node adopts the leader's commit index from each part of a snapshot, although nothing "
         "has shown that its own log matches the leader's. A deposed leader thus applies its uncommitted "
@@ -137,7 +137,7 @@ FINDS = (
         requirements=("pysyncobj==0.3.17",),
         server=None,
         faulty_line="pysyncobj/syncobj.py:1493 in __loadDumpFile",
-        ends_at=Outcome.LOST_WRITE,
+        ends_at=Consequence.LOST_WRITE,
         cases=0,
         description="With `fullDumpFile`, a node writes a snapshot, and trims its journal in a later tick. "
         "If it dies in between, the journal does not begin where the snapshot ends. At its next start, the "
@@ -157,7 +157,7 @@ FINDS = (
         requirements=("etcd3gw==2.8.0",),
         server="etcd",
         faulty_line="etcd3gw/lock.py:123 in __enter__",
-        ends_at=Outcome.TWO_HOLDERS,
+        ends_at=Consequence.TWO_HOLDERS,
         cases=10,
         description="`acquire` tries once, and returns False if the lock is taken. The context manager "
         "ignores that result, so a second client runs its block at the same time as the holder. This needs "
@@ -175,7 +175,7 @@ FINDS = (
         requirements=("kubernetes_asyncio==37.3.0", "aiohttp==3.14.5"),
         server="kubernetes",
         faulty_line="kubernetes_asyncio/leaderelection/leaderelection.py:116 in renew_loop",
-        ends_at=Outcome.TWO_HOLDERS,
+        ends_at=Consequence.TWO_HOLDERS,
         cases=50,
         description="`renew_deadline` is checked only between attempts, and requests have no timeout. A "
         "partitioned leader waits for its reply, and still leads when its successor starts. `fuzz` counts "
@@ -194,7 +194,7 @@ FINDS = (
         requirements=("dramatiq==2.2.1", "redis==8.2.1"),
         server="redis",
         faulty_line="dramatiq/rate_limits/backends/redis.py:80 in decr",
-        ends_at=Outcome.TWO_HOLDERS,
+        ends_at=Consequence.TWO_HOLDERS,
         cases=80,
         description="`ConcurrentRateLimiter` releases a slot by lowering a counter in a transaction, which "
         "it repeats after a `WatchError`. redis-py also raises that error if the connection is lost, even "
@@ -211,7 +211,7 @@ FINDS = (
         requirements=("cashews==7.6.0", "redis==8.2.1"),
         server="redis",
         faulty_line="cashews/backends/interface.py:165 in lock",
-        ends_at=Outcome.TWO_HOLDERS,
+        ends_at=Consequence.TWO_HOLDERS,
         cases=40,
         description="After a refused `SET`, the lock sends a `PING`, and runs the block without the lock if "
         "that fails. According to a comment, this is meant for a Redis that is down while errors are "
@@ -228,7 +228,7 @@ FINDS = (
         requirements=("django-pglock==1.8.0", "django==6.1.4", "psycopg[binary]==3.3.11"),
         server="postgres",
         faulty_line="pglock/core.py:387 in acquire",
-        ends_at=Outcome.TWO_HOLDERS,
+        ends_at=Consequence.TWO_HOLDERS,
         cases=20,
         description="`advisory` takes every `OperationalError` for a lock timeout, and then runs its block "
         "with the value False. Without a `timeout`, the examples of the library do not look at that value, "
@@ -245,7 +245,7 @@ FINDS = (
         requirements=("huey==3.5.6", "redis==8.2.1"),
         server="redis",
         faulty_line="huey/api.py:1106 in __exit__",
-        ends_at=Outcome.TWO_HOLDERS,
+        ends_at=Consequence.TWO_HOLDERS,
         cases=80,
         description="A task lock does not record its owner, and the end of a `with` block deletes it "
         "unconditionally. A worker that has outlasted its `ttl` thus frees the lock of its successor, and "
@@ -263,7 +263,7 @@ FINDS = (
         requirements=("huey==3.5.6", "redis==8.2.1"),
         server="redis",
         faulty_line="huey/storage.py:665 in put_if_empty",
-        ends_at=Outcome.NO_LEADER,
+        ends_at=Consequence.NO_LEADER,
         cases=30,
         description="`RedisHuey` takes the lock with `HSETNX`, and sets its `ttl` with a second command. If "
         "the worker dies or loses its connection between them, the lock stays until somebody clears it. "
@@ -280,7 +280,7 @@ FINDS = (
         requirements=("pyraftlog==3.0.0", "msgpack==1.2.4", "redis==8.2.1"),
         server=None,
         faulty_line="pyraftlog/transport.py:265 in _socket_receive",
-        ends_at=Outcome.NO_LEADER,
+        ends_at=Consequence.NO_LEADER,
         cases=100,
         description="The TCP transport means to log a message that took more than 1 s, as measured by the "
         "wall clocks of its sender and its receiver. It calls the node instead of the node's `log`, catches "

@@ -7,13 +7,13 @@ import sys
 
 import leadersim
 from leadersim._fuzz.service_results import Cause
-from validation.bugs.found.catalogue import FINDS, Find, Outcome
+from validation.bugs.found.catalogue import FINDS, Consequence, Find
 from validation.bugs.found.real.servers import started
 
 
 def ends_like(cause: Cause, find: Find) -> bool:
     """Return whether a failure waits or raises at the line of a find, or has its outcome."""
-    if isinstance(find.ends_at, Outcome):
+    if isinstance(find.ends_at, Consequence):
         return cause.property in find.ends_at.value
     return any(place.startswith(f"{find.ends_at} in ") for place in cause.places)
 
@@ -23,7 +23,7 @@ def in_simulation(find: Find, seeds: int) -> bool:
     os.environ["LEADERSIM_COUNTEREXAMPLES"] = ""  # no search may profit from an earlier one
     replayed = leadersim.fuzz(find.protocol, start_with=find.path, cases=1)
     expected = [failure.cause for failure in replayed.failures if ends_like(failure.cause, find)]
-    if isinstance(find.ends_at, Outcome):
+    if isinstance(find.ends_at, Consequence):
         how = f"by violating {' or '.join(find.ends_at.value)}"
     else:
         how = f"at {find.ends_at}"
@@ -34,7 +34,7 @@ def in_simulation(find: Find, seeds: int) -> bool:
     if not find.cases:
         return True
     # A request tells the bugs of a lock apart, but a write can be lost under faults at any request or none.
-    is_any_request = find.ends_at is Outcome.LOST_WRITE
+    is_any_request = find.ends_at is Consequence.LOST_WRITE
     found = 0
     for seed in range(seeds):
         causes = [each.cause for each in leadersim.fuzz(find.protocol, cases=find.cases, seed=seed).failures]

@@ -34,7 +34,7 @@ from protocols.zookeeper.messages import (
 from protocols.zookeeper.parameters import ZooKeeperParameters
 from protocols.zookeeper.server import QuorumPeer
 from protocols.zookeeper.service import ClientService
-from protocols.zookeeper.tree import Outcome, parent_of
+from protocols.zookeeper.tree import TransactionResult, parent_of
 
 PORT = "2181"
 # The operation codes of `ZooDefs.OpCode`. A name that ends in 2 also returns a Stat.
@@ -280,7 +280,7 @@ class PortService(ClientService):
         refuse_ambiguous_lock(command, owners)
         return owners
 
-    def on_apply(self, txn: Txn, outcome: Outcome) -> None:
+    def on_apply(self, txn: Txn, outcome: TransactionResult) -> None:
         """Reply to a closeSession request if its client is connected here, then proceed as usual."""
         PROPOSALS.applied(self.host.id, txn.operation, not outcome.error)
         client = self.sessions.get(txn.session)
