@@ -91,7 +91,8 @@ def _find_longest_chain_ns(facts: Facts, delays: Sequence[Delay]) -> int:
 
     Two delays of 30 s, each after a handover of 1 s, make 62 s if they are 20 s apart, and 31 s if 40 s.
     """
-    spans = [(each.from_ns, each.to_ns) for each in (*facts.outages, *facts.leader_changes)]
+    spans = [(outage.from_ns, outage.to_ns) for outage in facts.outages]
+    spans += [(change.from_ns, change.to_ns) for change in facts.leader_changes]
     parts = [(delay.from_ns, delay.length_ns, True) for delay in delays]
     parts += [(from_ns, to_ns - from_ns, False) for from_ns, to_ns in unite(spans)]
     longest_ns = begun_ns = over_ns = 0

@@ -2,6 +2,7 @@
 
 from collections.abc import Container, Iterator, Sequence
 from dataclasses import replace
+from typing import Any
 
 from analysis.formatting import format_seconds
 from analysis.grouping import group_by
@@ -31,7 +32,7 @@ _OF_THE_FILES = ("other-dcs", "dropped-settings", "blocking-scripts")
 
 def report_deviation(deployment: Deployment, met: MetLimitation) -> FileFinding:
     """Return the finding of a limitation that the runs behind the main figures have met."""
-    fields = {"name": met.name, "notice": met.warning}
+    fields: dict[str, Any] = {"name": met.name, "notice": met.warning}
     if met.name in _OF_THE_FILES and met.name not in deployment.election.options.accepted:
         return deployment.finding("setting-beyond-model", **fields, accept=write_accept(met.name))
     return deployment.finding(MODEL_LIMIT, **fields, hides=met.hides)

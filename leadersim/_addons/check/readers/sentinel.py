@@ -442,6 +442,10 @@ def _read_servers(draft: Draft, servers: list[Directives]) -> None:
             "a server with replica-priority 0 is never promoted; also pass the file of a server that can be"
         )
         draft.refuse("unsupported", reason, priorities[0].location)
+    _report_not_simulated(draft, server)
+
+
+def _report_not_simulated(draft: Draft, server: Directives) -> None:
     for name, (stock, is_harmless) in _NOT_SIMULATED.items():
         if name not in server or (value := server[name].node.count) == stock:
             continue
