@@ -30,7 +30,8 @@ def sweep() -> leadersim.Sweep:
 def list_curves(ax: Any) -> dict[str, Any]:
     legend = ax.get_legend() or ax.figure.legends[0]
     texts = [" ".join(text.get_text().split()) for text in legend.get_texts()]
-    return {text: line for text, line in zip(texts, legend.legend_handles, strict=True) if "=" in text}
+    lines = dict(zip(texts, legend.legend_handles, strict=True))
+    return {text: line for text, line in lines.items() if "=" in text or text in ("_old", "raft")}
 
 
 @pytest.mark.slow
@@ -46,7 +47,8 @@ def test_a_panel_shows_the_mean_of_a_column(sweep: leadersim.Sweep, column: str)
 
     ax = plots.comparison(sweep, x="protocol_timeout", metric=column)
 
-    (line,) = [line for line in ax.get_lines() if line.get_label() == "raft with latency=5ms"]
+    (panel,) = [panel for panel in ax.figure.axes if panel.get_title("left") == "latency=5ms"]
+    (line,) = [line for line in panel.get_lines() if line.get_label() == "raft"]
     means = runs.groupby("protocol_timeout")[column].mean().tolist()
     assert list(line.get_ydata()) == pytest.approx(means)  # type: ignore[arg-type]
     assert ax.get_ylim()[0] <= min(means)
@@ -65,7 +67,7 @@ def test_a_protocol_has_one_colour_and_no_two_curves_look_alike(sweep: leadersim
     only_raft = sweep.runs.query("protocol == 'raft'")
     colors: dict[str, set[str]] = {"_old": set(), "raft": set()}
 
-    for ax, count in ((sweep.plot(), 4), (plots.failover_cdf(sweep), 8), (plots.failover_cdf(only_raft), 4)):
+    for ax, count in ((sweep.plot(), 2), (plots.failover_cdf(sweep), 8), (plots.failover_cdf(only_raft), 4)):
         curves = list_curves(ax)
         looks = {
             (to_hex(line.get_color()), line.get_linestyle(), line.get_marker()) for line in curves.values()

@@ -75,8 +75,8 @@ def test_a_setting_that_changes_with_the_x_axis_is_only_named() -> None:
     summaries = [point("A", timeout=timeout, heartbeat=timeout / 2, ttl=ttl) for timeout, ttl in pairs]
     ax = plots.comparison(Sweep(summaries))
 
-    assert len(ax.figure.axes) == 3
-    assert list_data(ax) == {"ttl=5s": [1, 2, 4], "ttl=6s": [1, 3, 4]}
+    assert len(ax.figure.axes) == 6
+    assert [list_data(panel) for panel in ax.figure.axes[:2]] == [{"A": [1, 2, 4]}, {"A": [1, 3, 4]}]
     assert "heartbeat" in ax.figure.texts[-1].get_text()
 
 
