@@ -19,7 +19,7 @@ from analysis.saved.scenarios import read_values
 from analysis.saved.sweeps import SavedSweep, describe_configuration, read_summary
 from analysis.summary.chunks import Chunk
 from sim.errors import TraceError
-from sim.untrusted.file_kinds import MISSING_FILE, TRACE_FILE
+from sim.untrusted.file_kinds import MISSING_FILE
 from sim.untrusted.files import delete, write_text
 
 
@@ -60,11 +60,12 @@ def write_missing(folder: Path, run: MissingRun) -> None:
 
 
 def delete_result(folder: Path) -> None:
-    """Delete the run that an earlier command has saved in a folder, or raise UserError.
+    """Delete the result that an earlier command has saved in a folder, or raise UserError.
 
-    Otherwise a script that reads `RESULT` would take it for the result of a command that was stopped.
+    Otherwise a script that reads `RESULT` would take it for the result of a command that was stopped. The
+    trace stays. It cannot pass by itself, so the folder still counts if a full disk has refused the note.
     """
-    for name in (RESULT, CLOSE_UP, TRACE_FILE):
+    for name in (RESULT, CLOSE_UP):
         delete(folder / name)
 
 

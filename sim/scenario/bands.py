@@ -2,6 +2,7 @@
 
 from collections.abc import Iterator, Mapping
 from dataclasses import replace
+from math import nextafter
 
 from protocols.api import SECOND
 from sim.rng.distributions import Band, Uniform
@@ -31,9 +32,8 @@ def _describe_lengths(band: Band, lasts_ns: int | None) -> str:
     """Return words such as "for 1.2s to 5s". With `lasts`, the runs stand for the band's mean."""
     from sim.rng.sampling import quantiles  # late, since it imports numpy
 
-    shortest, longest, mean = (
-        f"{float(f'{each_ns / SECOND:.2g}'):.12g}s" for each_ns in (*quantiles(band, [0, 1]), lasts_ns or 0)
-    )
+    lengths_ns = (*quantiles(band, [0, nextafter(1, 0)]), lasts_ns or 0)
+    shortest, longest, mean = (f"{float(f'{each_ns / SECOND:.2g}'):.12g}s" for each_ns in lengths_ns)
     if lasts_ns or shortest == longest:
         return f"for {mean if lasts_ns else longest} on average"
     is_open = band.high == 1 and not isinstance(band.whole, Uniform)
