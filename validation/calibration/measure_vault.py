@@ -113,14 +113,19 @@ class Servers:
 
     def seconds_until(self, event: str, since: float) -> float | None:
         """Return the time from the Unix time `since` to the first of these events that a server logs."""
+        return seconds_until_logged(self._folder, MESSAGES[event], since)
 
-        def find() -> float | None:
-            logs = (log.read_text(encoding="utf-8") for log in self._folder.glob("*.log"))
-            lines = (line for log in logs for line in log.splitlines() if MESSAGES[event] in line)
-            times = (datetime.fromisoformat(json.loads(line)["@timestamp"]).timestamp() for line in lines)
-            return min((at - since for at in times if at > since), default=None)
 
-        return _wait_for(find)
+def seconds_until_logged(folder: Path, message: str, since: float) -> float | None:
+    """Wait for a message in the JSON logs of a folder, and return how long after `since` it was written."""
+
+    def find() -> float | None:
+        logs = (log.read_text(encoding="utf-8") for log in folder.glob("*.log"))
+        lines = (line for log in logs for line in log.splitlines() if message in line)
+        times = (datetime.fromisoformat(json.loads(line)["@timestamp"]).timestamp() for line in lines)
+        return min((at - since for at in times if at > since), default=None)
+
+    return _wait_for(find)
 
 
 def _wait_for(find: Callable[[], float | None]) -> float | None:
@@ -150,6 +155,16 @@ def _signal_active(servers: Servers, sent: signal.Signals) -> Events:
 def crash(servers: Servers) -> Events:
     """The active server gets SIGKILL."""
     return _signal_active(servers, signal.SIGKILL)
+
+
+def crash_after_restart(servers: Servers) -> Events:
+    """A standby is restarted, and 3 s after it has been unsealed the active server gets SIGKILL."""
+    time.sleep(15)  # the server that the previous trial restarted has tripled timeouts for up to 30 s
+    standby = servers.standbys()[0]
+    servers.processes[standby].terminate()
+    servers.restart(standby)
+    time.sleep(3)
+    return crash(servers)
 
 
 def stop(servers: Servers) -> Events:
@@ -219,7 +234,10 @@ def comeback(servers: Servers) -> Events:
     yield "votes again", time.time() - since if votes else None
 
 
-FAILOVERS = {each.__name__: each for each in (crash, stop, stop_with_mounts, pause, transfer, two_transfers)}
+FAILOVERS = {
+    each.__name__: each
+    for each in (crash, crash_after_restart, stop, stop_with_mounts, pause, transfer, two_transfers)
+}
 REMOVALS = {each.__name__: each for each in (one_by_one, new_leader, comeback)}
 
 
