@@ -38,8 +38,9 @@ class Cluster:
         self.logs = [folder / f"m{number}.log" for number in range(asked.members)]
         peers = [f"http://127.0.0.1:{port + 2 * number}" for number in range(asked.members)]
         initial = ",".join(f"m{number}={url}" for number, url in enumerate(peers))
-        self.members: list[subprocess.Popen[bytes]] = []
-        for number, (peer, log) in enumerate(zip(peers, self.logs, strict=True)):
+        self.members: dict[int, subprocess.Popen[bytes]] = {}
+        self._commands: list[list[str]] = []
+        for number, peer in enumerate(peers):
             client = f"http://127.0.0.1:{port + 2 * number + 1}"
             command = [
                 "etcd", f"--name=m{number}", f"--data-dir={folder}/m{number}", "--logger=zap",
@@ -49,8 +50,14 @@ class Cluster:
                 f"--heartbeat-interval={asked.heartbeat}", f"--election-timeout={asked.election}",
                 f"--pre-vote={str(asked.pre_vote).lower()}",
             ]  # fmt: skip
-            self.members.append(subprocess.Popen(command, stdout=subprocess.DEVNULL, stderr=log.open("wb")))
+            self._commands.append(command)
+            self.start(number)
             time.sleep(random.random() * asked.heartbeat / 1000)  # a member ticks from its start on
+
+    def start(self, number: int) -> None:
+        """Start a member, with the data that it has had before."""
+        with self.logs[number].open("ab") as log:
+            self.members[number] = subprocess.Popen(self._commands[number], stdout=log, stderr=log)
 
     def events(self) -> list[tuple[float, int, str]]:
         """Return when which member campaigned or led, in order."""
@@ -75,7 +82,7 @@ class Cluster:
 
     def end(self) -> None:
         """Kill all."""
-        for member in self.members:
+        for member in self.members.values():
             member.kill()
             member.wait()
 
