@@ -16,7 +16,7 @@ import sys
 import tempfile
 import time
 import urllib.request
-from collections.abc import Callable, Iterator
+from collections.abc import Callable, Iterator, Sequence
 from concurrent.futures import ThreadPoolExecutor
 from contextlib import ExitStack, suppress
 from functools import partial
@@ -33,15 +33,18 @@ Events = Iterator[tuple[str, float | None]]
 class Servers:
     """The servers of one trial, numbered from 1. Each has the others' addresses in `retry_join`."""
 
-    def __init__(self, stack: ExitStack, count: int, setting: str) -> None:
+    def __init__(
+        self, stack: ExitStack, count: int, setting: str, settle_s: float, consul: Sequence[str] = ("consul",)
+    ) -> None:
+        self._consul = consul
         self._stack, self._folder = stack, stack.enter_context(tempfile.TemporaryDirectory())
-        self._setting = setting if setting.startswith("leave") else f"autopilot {{ {setting} }}"
+        self._setting = setting
         self.numbers = range(1, count + 1)
         self.processes: dict[int, subprocess.Popen[str]] = {}
         for number in self.numbers:
             self.start(number)
         self.seconds_until(lambda: len(self.voters()) == count and self.leader() is not None)
-        time.sleep(15 + 10 * random.random())  # a uniform phase of autopilot's interval
+        time.sleep(settle_s)
         leader = self.leader()
         assert leader is not None
         self.first_leader = leader
@@ -50,7 +53,7 @@ class Servers:
     def start(self, number: int) -> None:
         """Start a server, with the data that it has had before."""
         command = [
-            "consul", "agent", "-server", f"-bootstrap-expect={len(self.numbers)}", f"-node=m{number}",
+            *self._consul, "agent", "-server", f"-bootstrap-expect={len(self.numbers)}", f"-node=m{number}",
             f"-data-dir={self._folder}/{number}", f"-bind=127.0.1.{number}", f"-http-port={8500 + number}",
             "-dns-port=-1", "-grpc-tls-port=-1", "-hcl=disable_update_check=true", f"-hcl={self._setting}",
             *(f"-retry-join=127.0.1.{other}" for other in self.numbers if other != number),
@@ -205,8 +208,10 @@ def main() -> None:
     asked = ask.parse_args()
     if asked.one:
         subprocess.run(["ip", "link", "set", "lo", "up"], check=True)
+        setting = asked.setting if asked.setting.startswith("leave") else f"autopilot {{ {asked.setting} }}"
+        settle_s = 15 + 10 * random.random()  # a uniform phase of autopilot's interval
         with ExitStack() as stack:
-            servers = Servers(stack, asked.servers, asked.setting)
+            servers = Servers(stack, asked.servers, setting, settle_s)
             print(json.dumps([*EXPERIMENTS[asked.experiment](servers)]))
         return
     version = subprocess.check_output(["consul", "version"], text=True).split()[1].lstrip("v")

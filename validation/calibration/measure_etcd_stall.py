@@ -20,7 +20,7 @@ import tempfile
 import threading
 import time
 import urllib.request
-from collections.abc import Iterator
+from collections.abc import Iterator, Sequence
 from contextlib import ExitStack, suppress
 from dataclasses import dataclass
 from pathlib import Path
@@ -32,6 +32,8 @@ TTL_S = 10
 RENEWAL_INTERVAL_S = 2
 AFTERWARDS_S = 5
 """How long the leases are watched after the disk has recovered."""
+OPENER = urllib.request.build_opener(urllib.request.ProxyHandler({}))
+"""It is shared, because building it loads the certificates for TLS, which would delay each request."""
 
 
 @dataclass(frozen=True)
@@ -55,9 +57,9 @@ EXPERIMENTS = {
 
 
 class Cluster:
-    """Three members with etcd's default settings, which `stack` ends."""
+    """Three members, which `stack` ends. `etcd` is the beginning of their command line."""
 
-    def __init__(self, etcd: str, port: int, stack: ExitStack) -> None:
+    def __init__(self, etcd: Sequence[str], port: int, stack: ExitStack) -> None:
         folder = stack.enter_context(tempfile.TemporaryDirectory())
         self._stack = stack
         self.ended = threading.Event()
@@ -68,7 +70,7 @@ class Cluster:
         self.processes = []
         for member, (client, peer) in enumerate(zip(self._urls, peers, strict=True)):
             command = [
-                etcd, f"--name=m{member}", f"--data-dir={folder}/m{member}", f"--initial-cluster={initial}",
+                *etcd, f"--name=m{member}", f"--data-dir={folder}/m{member}", f"--initial-cluster={initial}",
                 f"--listen-peer-urls={peer}", f"--initial-advertise-peer-urls={peer}",
                 f"--listen-client-urls={client}", f"--advertise-client-urls={client}",
             ]  # fmt: skip
@@ -82,9 +84,8 @@ class Cluster:
 
     def post(self, member: int, path: str, body: dict[str, object], timeout_s: float = 3) -> dict[str, Any]:
         """Return a member's answer, which is empty if the request failed."""
-        opener = urllib.request.build_opener(urllib.request.ProxyHandler({}))
         url = f"{self._urls[member]}/v3/{path}"
-        with suppress(OSError), opener.open(url, json.dumps(body).encode(), timeout_s) as response:
+        with suppress(OSError), OPENER.open(url, json.dumps(body).encode(), timeout_s) as response:
             return dict(json.loads(response.readline()))
         return {}
 
@@ -166,7 +167,7 @@ def measure(asked: argparse.Namespace) -> Iterator[dict[str, object]]:
     """Yield the rows of all trials."""
     for trial in range(asked.trials):
         with ExitStack() as stack:
-            cluster = Cluster(asked.etcd, asked.port, stack)
+            cluster = Cluster([asked.etcd], asked.port, stack)
             try:
                 for row in run_trial(cluster, EXPERIMENTS[asked.experiment]):
                     yield {"experiment": asked.experiment, "trial": trial, **row}
