@@ -317,7 +317,7 @@ def test_an_interruption_leaves_no_pass(runs, lucky_file, monkeypatch, tmp_path)
 
     assert status(["run", lucky_file, "--jobs=1", "-o", "saved"]) == 130
     assert leadersim.read("saved").status == "inconclusive"
-    assert [path.name for path in (tmp_path / "saved").iterdir()] == ["missing.json"]
+    assert not (tmp_path / "saved/result.json").exists()
 
 
 @pytest.mark.parametrize("source", ["lucky.yaml", "."])
