@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 813bf8deb53d74943fb5378825d69ba4c85ce29617f797785c7e35d81522cb9a
+/* built by `make -C page bundles` from sources with a hash of 219bcd593c9c5893582dfc8dd6032aecebb55f466bbf8fcffd214f04079c3626
   With Preact:
   The MIT License (MIT)
   
