@@ -69,8 +69,8 @@
   watch: Watch each renewal extend the lease, and see how the server answers the other node.
   notice: >-
     The server cannot tell a crashed holder from one that is still working, so it refuses the other node until the
-    lease expires, 2 to 3 s after the crash. That node's next request comes up to 1 s later. Set the TTL to 6 s, and
-    the outage grows with it.
+    lease expires, 2 to 3 s after the crash. That node's next request comes up to 1 s later. Set the TTL to 6 s: the
+    holder then renews every 2 s, and the outage grows with the TTL.
   code: [leadersim/examples/lease.py]
 
 05-etcd-recipe:

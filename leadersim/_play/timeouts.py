@@ -1,6 +1,6 @@
 """The main timeouts of a protocol as the page's inputs have them, and as overrides of the scenario."""
 
-from collections.abc import Mapping
+from collections.abc import Container, Mapping
 from typing import Any
 
 from protocols.api import SECOND, find_main_timer, read_timeout_ns, with_effective_values
@@ -15,8 +15,11 @@ LONG_TIMEOUT_S = 120
 """Any duration can be raised to this, so that Raft can have the timeouts of the other tabs."""
 
 
-def list_timeouts(topology: Topology) -> list[dict[str, Any]]:
-    """Return the timeouts that the page can change, as `Timeout` in page/src/play/setup.ts."""
+def list_timeouts(topology: Topology, kept: Container[str] = ()) -> list[dict[str, Any]]:
+    """Return the timeouts that the page can change, as `Timeout` in page/src/play/setup.ts.
+
+    The timers in `kept` stay as they are when the user enters the main one.
+    """
     parameters = topology.parameters
     effective = with_effective_values(parameters)
     main = None
@@ -34,6 +37,7 @@ def list_timeouts(topology: Topology) -> list[dict[str, Any]]:
                 "doc": declared.metadata["doc"],
                 "seconds": is_time,
                 "is_main": declared is main,
+                "is_kept": declared.name in kept and declared is not main,
                 "values": _list_numbers(value, is_time),
                 "in_effect": _list_numbers(getattr(effective, declared.name), is_time),
             }

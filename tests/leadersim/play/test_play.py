@@ -167,6 +167,29 @@ def test_a_stored_link_to_the_tab_check_quorum_keeps_the_default_timeouts():
     assert scenario.protocol.parameters.election_timeout == (150 * MS, 300 * MS)
 
 
+@pytest.mark.parametrize(
+    ("name", "reasons"),
+    [
+        ("free-play", []),
+        ("sentinel-no-majority", ["Raft or Raft + PreVote + CheckQuorum: the scenario names s1, but"]),
+        ("cut-off-leader-unsafe-lease", ["Raft: reads: unsafe_lease needs check_quorum"]),
+    ],
+)
+def test_each_missing_tab_has_a_reason(name: str, reasons: list[str]) -> None:
+    sentences = open_source(name).start()["missing_tabs"]
+
+    for sentence, reason in zip(sentences, reasons, strict=True):
+        assert sentence.startswith(f"No tab for {reason}")
+
+
+def test_a_fault_that_is_moved_back_leaves_the_scenario_unchanged() -> None:
+    ground = open_source("leader-crash")
+    setup = ground.start()["setup"]
+    faults = [fault | {"isPicked": True} for fault in setup["faults"]]
+
+    assert not ground.draw(setup | {"faults": faults})["is_changed"]
+
+
 def test_a_protocol_says_that_it_lacks_the_node_of_a_fault(ground: Playground) -> None:
     setup = ground.start()["setup"] | {"faults": [NEW | {"kind": "cut", "who": ["leader", "s1"]}]}
     ground.scenario(setup | {"protocol": "lease"})
