@@ -107,6 +107,8 @@ def test_a_reload_after_an_invalid_timeout_shows_the_last_valid_run(opened: Play
     page.reload()
 
     assert opened.shown() == digest
+    assert page.get_by_label("heartbeat interval").input_value() == "900"
+    assert "Take back the change" in page.get_by_role("alert").inner_text()
 
 
 def test_one_end_of_a_range_follows_the_other(opened: PlayOneTab) -> None:
@@ -179,6 +181,13 @@ def test_a_tab_says_why_it_cannot_run_a_fault(browser: Any, server: PlayServer) 
     opened = Play(browser, server, "protocol=lease&seed=1&cut=leader,s1@2:3")
 
     opened.page.locator(".protocols label").first.get_by_text("this protocol has no s1").wait_for()
+
+
+def test_the_page_says_why_a_protocol_has_no_tab(browser: Any, server: PlayServer) -> None:
+    opened = PlayOneTab(browser, server, "scenario=sentinel-no-majority")
+    opened.shown()
+
+    assert "No tab for Raft" in opened.page.locator("main").inner_text()
 
 
 def test_a_link_may_name_a_tab_that_equals_the_own_protocol(browser: Any, server: PlayServer) -> None:

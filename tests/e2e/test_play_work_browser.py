@@ -82,6 +82,25 @@ def test_a_timer_that_was_entered_stays_when_the_main_one_changes(browser, serve
     assert parameters.election_timeout == (200_000_000, 250_000_000)
 
 
+def test_a_lesson_keeps_the_timers_that_its_text_relies_on(browser, server):
+    opened = PlayOneTab(browser, server, "scenario=04-lease")
+    opened.shown()
+    address = opened.page.url
+    enter(opened, "ttl in s", "6")
+    timers = [opened.page.get_by_label(name).input_value() for name in ("renew interval", "poll interval")]
+    assert timers == ["2", "1"]
+    enter(opened, "ttl in s", "3")
+
+    assert opened.page.url == address
+
+
+def test_a_stored_link_to_a_lesson_derives_all_timers_from_its_timeout(browser, server):
+    opened = PlayOneTab(browser, server, "scenario=04-lease&protocol=own&seed=4&own.timeout=6")
+    opened.shown()
+
+    assert opened.page.get_by_label("poll interval").input_value() == "0.2"
+
+
 def test_a_tab_has_the_timeout_that_the_product_grants(browser, server):
     """ZooKeeper grants a session of at most 20 ticks."""
     opened = PlayOneTab(browser, server, "protocol=zookeeper&zookeeper.tick_time=0.2")
@@ -140,6 +159,139 @@ def test_free_play_is_as_it_was_left(browser, server):
         way_back.click()
 
         assert opened.shown(lesson) == digest
+
+
+def click(opened, name):
+    opened.page.get_by_role("button", name=name, exact=True).click()
+
+
+def choose_lesson(opened, name):
+    opened.page.get_by_label("Lesson", exact=True).select_option(name)
+    opened.page.locator("footer", has_text=name).wait_for()
+
+
+def test_back_to_an_old_entry_keeps_the_newer_work(browser, server):
+    opened = PlayOneTab(browser, server, "scenario=04-lease", reduced_motion="reduce")
+    page = opened.page
+    click(opened, "Crash the holder")
+    enter(opened, "ttl in s", "6")
+    choose_lesson(opened, "06-crashes")
+    choose_lesson(opened, "04-lease")
+    click(opened, "Another seed")
+    click(opened, "Pause")
+    opened.until(lambda: "pause=" in page.url)
+    digest = opened.shown()
+    for name in ("06-crashes", "04-lease"):
+        page.go_back()
+        page.locator("footer", has_text=name).wait_for()
+    choose_lesson(opened, "02-zookeeper")
+    choose_lesson(opened, "04-lease")
+
+    assert opened.shown() == digest
+    assert page.get_by_role("button", name="Undo").is_enabled()
+
+
+def test_faults_outlast_a_reload_before_the_engine_has_placed_them(browser, server):
+    """Partitions cannot overlap, so the second one has to move after the reload."""
+    opened = PlayOneTab(browser, server)
+    opened.shown()
+    opened.page.route("**/choose", lambda route: None)
+    for name in ("Slow clock", "Partition", "Partition"):
+        click(opened, name)
+    opened.page.reload()
+    opened.page.unroute("**/choose")
+    opened.page.reload()
+    opened.shown()
+
+    assert find_faults(opened).count() == 3
+    assert opened.page.get_by_role("alert").count() == 0
+
+
+def test_a_fault_without_room_is_taken_back_and_is_no_step(browser, server):
+    opened = PlayOneTab(browser, server, "seed=1&partition=n1@0.1:11.8")
+    digest = opened.shown()
+    click(opened, "Partition")
+    opened.page.get_by_text("There is no room for this fault").wait_for()
+
+    assert opened.shown() == digest
+    assert opened.page.get_by_role("button", name="Undo").is_disabled()
+
+
+@pytest.mark.parametrize(
+    ("lesson", "action"),
+    [("04-lease", "0=leader@3.5:8"), ("05-etcd-recipe", "protocol=own"), ("10-fencing", "fence=on")],
+)
+def test_the_action_of_a_lesson_is_added_to_the_setup(browser, server, lesson, action):
+    opened = PlayOneTab(browser, server, f"scenario={lesson}", reduced_motion="reduce")
+    enter(opened, "ttl in s", "6")
+    click(opened, "Slow clock")
+    opened.until(lambda: "drift=" in opened.page.url)
+    opened.page.locator(".predict .primary").click()
+
+    assert [part for part in (action, "timeout=6", "drift=") if part not in opened.page.url] == []
+
+
+def test_undo_takes_back_start_over_after_a_reload_and_another_lesson(browser, server):
+    opened = PlayOneTab(browser, server, "scenario=04-lease", reduced_motion="reduce")
+    page = opened.page
+    page.get_by_label("After 2 to 4 s").check()
+    click(opened, "Crash the holder")
+    click(opened, "Show the answer")
+    digest = enter(opened, "ttl in s", "6")
+    click(opened, "Start over")
+    page.reload()
+    choose_lesson(opened, "06-crashes")
+    choose_lesson(opened, "04-lease")
+    beginning = opened.shown()
+    assert page.get_by_role("button", name="Undo").is_enabled()
+    click(opened, "Undo")
+
+    assert opened.shown(beginning) == digest
+    assert "Your prediction was right" in page.locator(".answer").inner_text()
+
+
+def test_work_that_was_stored_by_version_7_4_opens(browser, server):
+    opened = PlayOneTab(browser, server, "scenario=04-lease")
+    items = {
+        "address 09-pause": "scenario=09-pause&protocol=own&seed=5&fence=on&0=leader@2:6",
+        "prediction 09-pause": "rejected",
+        "fenced 09-pause": "true",
+    }
+    opened.page.evaluate("items => Object.assign(sessionStorage, items) && null", items)
+    choose_lesson(opened, "09-pause")
+
+    assert opened.page.url.endswith(items["address 09-pause"])
+    assert "Your prediction was right" in opened.page.locator(".answer").inner_text()
+
+
+def test_a_reload_keeps_the_setup_if_the_storage_is_full(browser, server):
+    opened = PlayOneTab(browser, server, "scenario=04-lease")
+    digest = opened.shown()
+    opened.page.evaluate("() => { Storage.prototype.setItem = () => { throw Error('full'); }; }")
+    click(opened, "Another seed")
+    digest = opened.shown(digest)
+    opened.page.reload()
+
+    assert opened.shown() == digest
+
+
+def test_the_runs_of_other_tabs_do_not_hold_up_the_visible_one(browser, server):
+    """A browser opens six connections to a server, and unanswered calls must leave some of them free."""
+    opened = PlayOneTab(browser, server)
+    digest = opened.shown()
+    opened.until(lambda: "…" not in opened.page.locator(".protocols small").all_text_contents())
+    calls = []
+    opened.page.route("**/glance", lambda route: calls.append(route))
+    for _ in range(3):
+        click(opened, "Another seed")
+        digest = opened.shown(digest)
+        opened.page.wait_for_timeout(400)  # the other tabs are run once editing has paused
+    assert len(calls) <= 4
+    for route in calls[:]:
+        route.fulfill(json={"error": "skipped"})
+    opened.until(lambda: len(calls) == 8)
+
+    assert [route.request.post_data_json[1]["seed"] for route in calls] == [2] * 4 + [4] * 4
 
 
 # Keyboard, finger and assistive tools -------------------------------------------------------------

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 219bcd593c9c5893582dfc8dd6032aecebb55f466bbf8fcffd214f04079c3626
+/* built by `make -C page bundles` from sources with a hash of 94a50b8e27acc5bf25afaf94fe60b98404e064a52466f2f5f04a20d9c0810bd1
   With Preact:
   The MIT License (MIT)
   

@@ -3,8 +3,9 @@ import { useEffect, useLayoutEffect, useRef, useState } from 'preact/hooks';
 import { counted } from '../drawing';
 import { isSame } from './address';
 import { ask } from './engine';
+import { visit } from './navigation';
 import type { ComparisonTable, Lesson, Setup, Start } from './setup';
-import { type State, act, change, notify, restart, visit } from './state';
+import { type State, act, change, notify, set, startOver, step as takeStep } from './state';
 
 export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
   const names = [...menu.map((each) => each.name), free_play], index = names.indexOf(name);
@@ -19,41 +20,18 @@ export function Menu({ start: { menu, name, free_play } }: { start: Start }) {
         <option value={free_play}>Free play</option>
       </select>
       <button aria-label="Next lesson" disabled={name === free_play} onClick={() => visit(names[index + 1])}>›</button>
-      {name !== free_play && <a href={`#scenario=${free_play}`} onClick={(e) => { e.preventDefault(); visit(free_play); }}>Free play</a>}
+      {name !== free_play && <a href={`#scenario=${free_play}`}>Free play</a>}
     </nav>
   );
 }
 
-/** The student's choice in a lesson. It outlasts a reload, but is no part of a link, where it would give another student a hint. */
-function usePrediction(name: string, { choices }: Lesson): [string, (key: string) => void] {
-  const item = `prediction ${name}`, [prediction, setPrediction] = useState(sessionStorage.getItem(item) ?? '');
-  const predict = (key: string) => {
-    sessionStorage.setItem(item, key);
-    setPrediction(key);
-  };
-  return [prediction in choices ? prediction : '', predict];
-}
-
-/** Return whether the student had switched on fencing before the action, in a lesson whose answer that changes. Doing so afterwards leaves the question as it was. */
-function useFencedQuestion({ start, setup, acted }: State, lesson: Lesson): boolean {
-  const item = `fenced ${start.name}`;
-  useLayoutEffect(() => { if (!acted) sessionStorage.setItem(item, String(setup.fenced)); }, [acted, setup.fenced]);
-  return lesson.fenced_answer !== '' && sessionStorage.getItem(item) === 'true';
-}
-
-interface LessonProps {
-  state: State;
-  lesson: Lesson;
-  /** Whether the run is being played after the action, so that the answer has to wait. */
-  watching: boolean;
-  /** Called when the student asks for the answer before the run has been played. */
-  reveal: () => void;
-}
+export const showAnswer = () => set({ watching: false });
 
 /** The student predicts, watches, and reads the answer. The steps share one place below the question, as high as the highest, so that the lanes do not shift. */
-export function LessonText({ state, lesson, watching, reveal }: LessonProps) {
-  const { start, setup, acted } = state, isFenced = useFencedQuestion(state, lesson), answer = isFenced ? lesson.fenced_answer : lesson.answer;
-  const [prediction, predict] = usePrediction(start.name, lesson), steps = useRef<HTMLDivElement>(null), wasWatching = useRef(false);
+export function LessonText({ state, lesson }: { state: State; lesson: Lesson }) {
+  const { start, setup, prediction, acted, watching } = state;
+  const isFenced = state.wasFenced && lesson.fenced_answer !== '', answer = isFenced ? lesson.fenced_answer : lesson.answer;
+  const steps = useRef<HTMLDivElement>(null), wasWatching = useRef(false);
   const next = start.menu[start.menu.findIndex(({ name }) => name === start.name) + 1];
   const isChanged = !start.rows.length && !isSame(setup, lesson.after);
   let step = 'predict';
@@ -77,7 +55,7 @@ export function LessonText({ state, lesson, watching, reveal }: LessonProps) {
         <div {...shownIn('predict')}>
           <div class="choices" role="radiogroup" aria-labelledby="prompt">
             {Object.entries(lesson.choices).map(([key, text]) => (
-              <label key={key}><input type="radio" name="prediction" checked={key === prediction} onChange={() => predict(key)} />{text}</label>
+              <label key={key}><input type="radio" name="prediction" checked={key === prediction} onChange={() => takeStep({ prediction: key })} />{text}</label>
             ))}
           </div>
           <p class="buttons"><button class="primary" onClick={act}>{lesson.action}</button><small>{!prediction && 'Predict first, if you like.'}</small></p>
@@ -85,14 +63,14 @@ export function LessonText({ state, lesson, watching, reveal }: LessonProps) {
         <div {...shownIn('watch')}>
           {prediction && <p class="prediction">Your prediction: {lesson.choices[prediction]}</p>}
           <p>{lesson.watch}</p>
-          <p class="buttons"><button class="primary" onClick={reveal}>Show the answer</button></p>
+          <p class="buttons"><button class="primary" onClick={showAnswer}>Show the answer</button></p>
         </div>
         <div {...shownIn('answer')}>
           <h3><span>{isFenced ? 'Answer, with fencing tokens:' : 'Answer:'}</span> {lesson.choices[answer]}</h3>
           <p class="notice">{isChanged && <b>{isFenced ? 'Without fencing tokens: ' : 'Before your own changes: '}</b>}{lesson.notice}</p>
           <p class="buttons">
             <button class="primary" onClick={() => visit(next?.name ?? start.free_play)}>{next ? 'Continue' : 'Go on to free play'}</button>
-            <button class="link" onClick={() => { predict(''); restart(); }}>Start over</button>
+            <button class="link" onClick={startOver}>Start over</button>
             <Feedback prediction={prediction} answer={answer} lesson={lesson} />
           </p>
         </div>

@@ -4,11 +4,13 @@ import { formatInstant } from '../drawing';
 import { type Layout, textWidth } from '../layout';
 import { FixedFault, type FaultSpan, frames, overlaps } from '../Faults';
 import { onActivate } from '../Lanes';
-import { TOOLS, type RunView, type FaultSetup, type Setup } from './setup';
-import { beginStep, deadline, leaderAt, now, editFault as change, editSelected, pick, remove, set } from './state';
+import { add, editFault as change, editSelected, newFault, remove } from './faults';
+import { TOOLS, type RunView, type FaultSetup, type Setup, deadline, leaderAt } from './setup';
+import { now, set, step } from './state';
 
 const SHORTEST = 0.5, FIRST = 0.3;
 const isClient = (name: string) => [...now().view.clients, ...now().view.resources].includes(name);
+const pick = (who: string[]) => ({ who, isPicked: true });
 const clamp = (value: number, low: number, high: number) => Math.min(high, Math.max(low, value));
 
 /** Return the spans of a fault. `view` is the run of the setup `of`; during a drag, `setup` is newer and takes precedence. */
@@ -59,15 +61,15 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
     const move = (e: PointerEvent) => {
       // A click only selects the fault, even if the pointer trembles.
       if (!hasMoved && Math.hypot(e.clientX - down.clientX, e.clientY - down.clientY) < 2) return;
-      if (!hasMoved) beginStep();
+      if (!hasMoved) step({});
       hasMoved = true;
       const by = g.at(e.clientX - box.left) / 1e6 - grabbed;
       if (part === 'end') editSelected(ended(length + by));
       else if (part === 'start') { const at = clamp(start + by, FIRST, Math.min(last, start + length) - SHORTEST); editSelected({ at, for: start + length - at }); }
       else {
-        // Only a drag to another lane changes the target. `settle` in state.ts later replaces the leader's name with "leader".
+        // Only a drag to another lane changes the target. `generalise` later replaces the leader's name with "leader".
         const lane = g.lane(e.clientY - box.top), isRetargeted = hasTargets && alone && lane >= 0 && lane !== grabbedLane;
-        editSelected({ ...moved(start + by), who: isRetargeted ? pick([view.nodes[lane], ...clients]) : fault.who });
+        editSelected({ ...moved(start + by), ...(isRetargeted ? pick([view.nodes[lane], ...clients]) : { who: fault.who, isPicked: fault.isPicked }) });
       }
     };
     const up = () => ['pointermove', 'pointerup', 'pointercancel'].forEach((name, i) => svg.removeEventListener(name, (i ? up : move) as EventListener));
@@ -78,12 +80,12 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
     const by = ({ ArrowLeft: -1, ArrowRight: 1 }[e.key] ?? 0) * (e.ctrlKey ? 0.1 : 1);
     const lane = span.lanes[0] + ({ ArrowUp: -1, ArrowDown: 1 }[e.key] ?? NaN);
     if (by) change(fault, e.shiftKey && fault.for !== null ? { ...ended(length + by), at: due } : moved(due + by));
-    else if (lane >= 0 && lane < view.contenders && alone && hasTargets) change(fault, { at: due, who: pick([view.nodes[lane], ...clients]) });
+    else if (lane >= 0 && lane < view.contenders && alone && hasTargets) change(fault, { at: due, ...pick([view.nodes[lane], ...clients]) });
     else if (e.key === 'Delete' || e.key === 'Backspace') remove(fault);
     else return;
     e.preventDefault();
   };
-  const without = (lane: number) => fault.kind === 'cut' ? remove(fault) : change(fault, { who: pick(names.filter((name) => name !== view.nodes[lane])) });
+  const without = (lane: number) => fault.kind === 'cut' ? remove(fault) : change(fault, pick(names.filter((name) => name !== view.nodes[lane])));
 
   return (
     <g class={`fault ${selected ? 'selected' : ''} ${span.missed ? 'missed' : ''}`}>
@@ -103,7 +105,7 @@ export function EditableFault({ g, all, span, fault, view, selected }: { g: Layo
         ))}
       </g>
       {selected && fault.kind === 'partition' && hasTargets && g.rows.map((row, lane) => row.kind === 'node' && !span.lanes.includes(lane) && (
-        <AddToPartition key={row.name} g={g} all={all} span={span} lane={lane} activate={() => change(fault, { at: due, who: pick([...names, row.name]) })} />
+        <AddToPartition key={row.name} g={g} all={all} span={span} lane={lane} activate={() => change(fault, { at: due, ...pick([...names, row.name]) })} />
       ))}
       {selected && span.lanes.map((lane) => {
         const cx = g.x(span.to) - 12, cy = g.rows[lane].y + 11;
@@ -142,12 +144,12 @@ function AddToPartition({ g, all, span, lane, activate }: { g: Layout; all: Faul
 }
 
 /** If there are no faults yet, suggest partitioning the leader. */
-export function Suggestion({ g, view, activate }: { g: Layout; view: RunView; activate: (at: number, length: number) => void }) {
+export function Suggestion({ g, view }: { g: Layout; view: RunView }) {
   const lane = view.leaderships.at(-1)?.[0];
   if (lane === undefined) return null;
   const row = g.rows[lane], end = deadline(view), x = g.x(end * 0.2e6), w = g.x(end * 0.5e6) - x;
   const label = `Partition ${row.name} here`;
-  const act = () => activate(end * 0.2, end * 0.3);
+  const act = () => add(newFault('partition', end * 0.2, end * 0.3, ['leader']));
   return (
     <g class="suggestion" role="button" tabindex={0} aria-label={`Partition ${row.name}`} onClick={act} onKeyDown={onActivate(act)}>
       <rect x={x} width={w} y={row.y + 2} height={row.height - 4} rx="8" />

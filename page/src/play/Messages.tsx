@@ -1,6 +1,7 @@
 // Errors and notices. Each is shown beside the controls that caused it.
 import type { ComponentChildren } from 'preact';
-import { type Place, type State, lastStep, undo } from './state';
+import { type Place, type State, undo } from './state';
+import { lastStep } from './work';
 
 const ADVICE: Partial<Record<Place, string>> = { faults: 'Move or remove the fault.', timeouts: 'Enter another value.' };
 

@@ -1,27 +1,29 @@
 // The page of `leadersim play`.
-import { useMemo, useRef } from 'preact/hooks';
+import { useMemo } from 'preact/hooks';
 import { Player, openingTime } from '../cluster/Player';
 import { Lanes } from '../Lanes';
 import { ExcerptPanel } from '../ExcerptPanel';
 import { type Excerpt, hue } from '../drawing';
-import { Comparison, LessonText, Menu } from './Course';
+import { Comparison, LessonText, Menu, showAnswer } from './Course';
 import { EditableFault, Suggestion, spansOf } from './EditableFault';
 import { Failure, Messages } from './Messages';
 import { Seeds } from './Seeds';
 import { Timeouts, describeTimeout } from './Timeouts';
 import { Tool } from './Tool';
-import { isSame } from './address';
+import { isSame, toAddress } from './address';
 import { editor } from './editor';
 import { ask } from './engine';
+import { loadAnimation, openExcerpt, trySeeds } from './runs';
 import { type Answer, type Outcome, type RunView, TOOLS, tabsOf, tone } from './setup';
-import { type State, addValid, change, inTurn, lastStep, link, loadAnimation, newFault, notify, now, open, openExcerpt, set, trySeeds, undo } from './state';
+import { type State, change, notify, now, set, undo } from './state';
+import { lastStep } from './work';
 
 export function Page({ state }: { state: State }) {
   const { start, setup, view, of, error } = state, { lesson } = start;
   return (
-    <main class={state.late ? 'late' : ''} data-digest={view && of === setup ? view.digest : ''}>
+    <main class={state.late ? 'late' : ''} data-digest={view && (of === setup || error) ? view.digest : ''}>
       {start.menu.length > 0 && <Menu start={start} />}
-      {lesson ? <LessonText key={start.source} state={state} lesson={lesson} watching={state.watching} reveal={showAnswer} /> : <Subject state={state} />}
+      {lesson ? <LessonText key={start.source} state={state} lesson={lesson} /> : <Subject state={state} />}
       {start.rows.length > 0 && state.acted && <Comparison state={state} />}
       {view && <Run state={state} />}
       {!view && (error ? <Failure title="This setup cannot be run." error={error}><button class="link" onClick={() => change(start.setup)}>Start from the scenario file</button></Failure> : <p>Simulating…</p>)}
@@ -29,50 +31,43 @@ export function Page({ state }: { state: State }) {
   );
 }
 
-const showAnswer = () => set({ watching: false });
-
 /** The run and its controls. The faults are next to the lanes, onto which they are dragged. */
 function Run({ state }: { state: State }) {
-  const stage = useRef<HTMLDivElement>(null);
-  const { start, setup, view, of, panel, selected, runs, animation } = state, { lesson } = start;
+  const { start, setup, view, of, panel, selected, seeds, animation } = state, { lesson } = start;
   const opening = useMemo(() => ({ from: openingTime(view, { from: 0, to: view.end }) }), [start]);
   const shown = setup.faults.map((fault) => ({ fault, spans: spansOf(view, of, setup, fault).map((span) => ({ ...span, isSelected: fault === selected })) }));
   const all = shown.flatMap(({ spans }) => spans);
   const results = <><Figures rows={view.answer.figures} /><Findings state={state} /></>;
-  const controls = (
-    <>
-      <Messages state={state} at="faults" />
-      <div class="tools">
-        {Object.keys(TOOLS).filter((kind) => TOOLS[kind].icon).map((kind) => <Tool key={kind} kind={kind} stage={() => stage.current!.querySelector('svg')!} />)}
-        {(!lesson || lesson.offers_fencing) && setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
-      </div>
-      <Timeouts state={state} />
-      <Messages state={state} at="timeouts" />
-    </>
-  );
   return (
     <>
       {Object.keys(start.protocols).length > 1 && <Protocols state={state} />}
+      {start.missing_tabs.map((reason) => <p class="missing">{reason}</p>)}
       {lesson ? <Verdict state={state} /> : <><Unchecked state={state} /><Headline state={state} /></>}
       <Messages state={state} at="top" />
       <Player drawing={view} animation={animation?.data ?? null} isOutdated={animation?.of !== view || (of !== setup && !state.error)} load={(at) => void loadAnimation(at)}
         cue={state.cue ?? opening} editor={editor} reveal={state.watching ? showAnswer : undefined}>
-        <div ref={stage} class="stage" onTouchStart={holdPageUnderFault}>
+        <div class="stage" onTouchStart={holdPageUnderFault}>
           <Lanes drawing={view} fenced={of.fenced ?? false} open={panel?.excerpt} onOpen={magnify} onBackground={() => set({ selected: null })}
             overlay={(g) => <>
               {shown.flatMap(({ fault, spans }, i) => spans.map((span, k) => <EditableFault key={`${i} ${k}`} g={g} all={all} span={span} fault={fault} view={view} selected={fault === selected} />))}
-              {!shown.length && !lesson && <Suggestion g={g} view={view} activate={(at, length) => inTurn('faults', () => addValid([newFault('partition', at, length, ['leader'])]))} />}
+              {!shown.length && !lesson && <Suggestion g={g} view={view} />}
             </>} />
         </div>
         {panel && <ExcerptPanel key={panel.excerpt.join()} drawing={view} {...panel} hidesFields={!!lesson} close={() => set({ panel: null })} />}
-        {controls}
+        <Messages state={state} at="faults" />
+        <div class="tools">
+          {Object.keys(TOOLS).filter((kind) => TOOLS[kind].icon).map((kind) => <Tool key={kind} kind={kind} />)}
+          {(!lesson || lesson.offers_fencing) && setup.fenced !== null && view.resources.length > 0 && <label class="fence"><input type="checkbox" checked={setup.fenced} onChange={(e) => change({ fenced: e.currentTarget.checked })} /><i />Fencing tokens</label>}
+        </div>
+        <Timeouts state={state} />
+        <Messages state={state} at="timeouts" />
       </Player>
       {!state.error && (lesson ? <details class="more"><summary>All results of this run</summary>{results}</details> : results)}
-      {runs && <Seeds runs={runs} seed={setup.seed} />}
+      {seeds && <Seeds runs={seeds.runs} seed={setup.seed} />}
       <footer>
-        <button disabled={lastStep(state) < 0} onClick={() => inTurn('footer', undo)}>Undo</button>
-        <button disabled={!!state.error} onClick={() => void trySeeds()}>Try 100 seeds</button>
-        <button onClick={() => open(setup.seed + 1)}>Another seed</button>
+        <button disabled={lastStep(state) < 0} onClick={undo}>Undo</button>
+        <button disabled={!!state.error} onClick={trySeeds}>Try 100 seeds</button>
+        <button onClick={() => change({ seed: setup.seed + 1 })}>Another seed</button>
         <Copy name="Copy YAML" text={() => ask('copy', start.source, now().setup)} />
         {start.has_link ? <Copy name="Copy link" text={copyLink} /> : <button disabled>Too large for a link</button>}
         <span>{start.name}, seed {setup.seed}{of === setup && `, ${view.digest.slice(0, 8)}`}{lesson && ". A seed fixes the random choices of a run."}</span>
@@ -104,19 +99,16 @@ function Subject({ state: { start, setup } }: { state: State }) {
 
 /** The protocol selector. Below each name are its main timeout and the outcome of the current faults on that protocol, unless it would give a lesson's answer away. */
 function Protocols({ state }: { state: State }) {
-  const { start, setup, view, of, error, outcomes } = state;
-  const findOutcome = (key: string) => {
-    if (key === setup.protocol && error) return { of: setup, outcome: error };
-    return key === of.protocol && outcomes[key]?.of !== setup ? { of, outcome: view.outcome } : outcomes[key];
-  };
+  const { start, setup, error } = state;
+  const outcomes = error ? { ...state.outcomes, [setup.protocol]: { of: setup, outcome: error } } : state.outcomes;
   return (
     <fieldset class="protocols">
       <legend class="sr-only">Protocol</legend>
       {tabsOf(start, setup).map(([key, name]) => (
         <label key={key}>
           <input type="radio" name="protocol" checked={key === setup.protocol} onChange={() => change({ protocol: key })} />
-          <span class={findOutcome(key)?.of === setup ? '' : 'old'}>
-            {name.replaceAll(' +', '\u00a0+')}<i>{describeTimeout(state, key)}</i>{!start.lesson && <OutcomeLabel of={findOutcome(key)?.outcome} />}
+          <span class={outcomes[key]?.of === setup ? '' : 'old'}>
+            {name.replaceAll(' +', '\u00a0+')}<i>{describeTimeout(state, key)}</i>{!start.lesson && <OutcomeLabel of={outcomes[key]?.outcome} />}
           </span>
         </label>
       ))}
@@ -147,7 +139,12 @@ function Unchecked({ state: { start, view, error } }: { state: State }) {
 /** The conclusion of `leadersim run`, and a suggestion for what to try next. */
 function Headline({ state: { of, view, error } }: { state: State }) {
   const { answer, outcome } = view, canFence = of.fenced === false && outcome.findings.some(({ code }) => code === 'stale-write');
-  if (error) return <CannotRun />;
+  if (error) return (
+    <div class="headline">
+      <h1>This setup cannot be run.</h1>
+      <p>The faded cluster and timeline show an earlier setup.</p>
+    </div>
+  );
   const isQuiet = !of.faults.length && !outcome.findings.length && !view.outages.length && view.leaderships.length > 0;
   return (
     <div class="headline" aria-live="polite" data-status={answer.status}>
@@ -191,13 +188,6 @@ function Findings({ state: { start, view, of } }: { state: State }) {
   );
 }
 
-const CannotRun = () => (
-  <div class="headline">
-    <h1>This setup cannot be run.</h1>
-    <p>The faded cluster and timeline show an earlier setup.</p>
-  </div>
-);
-
 const NoFaults = ({ view }: { view: RunView }) => (
   <div class="conclusion">
     <h1><b style={{ '--hue': hue(view.leaderships.length - 1) }}>{view.nodes[view.leaderships.at(-1)![0]]}</b> leads. Break it.</h1>
@@ -206,20 +196,24 @@ const NoFaults = ({ view }: { view: RunView }) => (
 );
 
 function Copy({ name, text }: { name: string; text: () => Promise<string> }) {
-  const copy = (button: HTMLElement) => inTurn('footer', async () => {
+  const copy = async (button: HTMLElement) => {
     button.textContent = 'Copying…';
     try {
       await navigator.clipboard.writeText(await text());
-    } finally {
-      button.textContent = name;
+      button.textContent = 'Copied';
+    } catch (error) {
+      notify('footer', (error as Error).message);
     }
-    button.textContent = 'Copied';
     setTimeout(() => (button.textContent = name), 1200);
-  });
-  return <button onClick={(e) => copy(e.currentTarget)}>{name}</button>;
+  };
+  // A fault that has just been added may yet move.
+  return <button disabled={now().setup.faults.some(({ candidates }) => candidates)} onClick={(e) => void copy(e.currentTarget)}>{name}</button>;
 }
 
+/** Return a link to the scenario on the screen. With the digest of its run, the page that opens it can tell if it gets another.
+ * The digest comes first, so that a link which has lost its end still has it. */
 async function copyLink(): Promise<string> {
-  if (now().start.needs_trust) notify('footer', 'The link does not include your own code. Whoever opens it needs the same Python module, and must pass --trust.');
-  return link();
+  const { start, setup, view, of } = now(), digest = of === setup ? `digest=${view.digest.slice(0, 8)}&` : '';
+  if (start.needs_trust) notify('footer', 'The link does not include your own code. Whoever opens it needs the same Python module, and must pass --trust.');
+  return `${location.origin}${location.pathname}#${digest}${toAddress(start.source, setup)}`;
 }

@@ -1,8 +1,9 @@
 // A dot plot of the same faults under 100 seeds. Each dot opens its run.
 // The axis is stale writes if there are any, else split brain time if there is any, else the downtime.
 import { ticks, useWidth } from '../layout';
+import { SEED_COUNT } from './runs';
 import { type Outcome, tone } from './setup';
-import { SEED_COUNT, open } from './state';
+import { change } from './state';
 
 const DOT = 9, MAX_STACK = 12;
 const LABELS = ['stale writes', 'split brain', 'downtime'];
@@ -30,7 +31,7 @@ export function Seeds({ runs, seed }: { runs: [seed: number, outcome: Outcome][]
     const to = sorted[sorted.findIndex(([runSeed]) => runSeed === seed) + ({ ArrowLeft: -1, ArrowRight: 1 }[e.key] ?? NaN)];
     if (!to) return;
     e.preventDefault();
-    open(to[0]);
+    change({ seed: to[0] });
   };
   return (
     <section class="seeds" ref={ref}>
@@ -41,7 +42,7 @@ export function Seeds({ runs, seed }: { runs: [seed: number, outcome: Outcome][]
           <path class="ground" d={`M${left - 4} ${height}H${width - 16}`} />
           {ticks(0, high, width < 560 ? 3 : 6).filter((v) => by || Number.isInteger(v)).map((v) => <text key={v} x={x(v)} y={height + 16} text-anchor={v ? 'middle' : 'start'}>{+v.toPrecision(6)}{by ? ' s' : ''}</text>)}
           {dots.map(({ runSeed, outcome, column, above }) => (
-            <circle key={runSeed} role="button" tabindex={-1} aria-pressed={runSeed === seed} class={`${tone(outcome.findings)} ${runSeed === seed ? 'now' : ''}`} r="3.6" onClick={() => open(runSeed)}
+            <circle key={runSeed} role="button" tabindex={-1} aria-pressed={runSeed === seed} class={`${tone(outcome.findings)} ${runSeed === seed ? 'now' : ''}`} r="3.6" onClick={() => change({ seed: runSeed })}
               cx={column * DOT + 4} cy={height - 6 - above * DOT}><title>{`Seed ${runSeed}: ${LABELS[by]} ${outcome.texts[by]}`}</title></circle>
           ))}
         </svg>

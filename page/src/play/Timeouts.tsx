@@ -1,7 +1,7 @@
 // The main timeouts of the selected protocol. Each protocol keeps its own changes.
 import { useLayoutEffect, useRef } from 'preact/hooks';
 import type { Timeout } from './setup';
-import { type State, change, inTurn, now } from './state';
+import { type State, change, now } from './state';
 
 /** Return the name of a timeout in words, its unit, and the number of those in a second. */
 function describe({ name, seconds, values }: Timeout) {
@@ -31,6 +31,8 @@ export function describeTimeout(state: State, protocol: string): string {
   return `${label} ${first.in_effect.map((value) => +(value * scale).toPrecision(5)).join('–')}\u00a0${unit}`;
 }
 
+const isUnchanged = ({ name, values, is_kept }: Timeout, entered: Record<string, number[]>) => !entered[name] || (is_kept && entered[name].join() === values.join());
+
 /** Set a timeout, or one end of its range. The main one is sent as `timeout`, from which the engine derives those that were not entered. */
 function edit(protocol: string, { name, is_main, values: [original] }: Timeout, end: number, value: number) {
   const { [protocol]: before, ...others } = now().setup.timeouts, entered = { ...before };
@@ -41,6 +43,10 @@ function edit(protocol: string, { name, is_main, values: [original] }: Timeout, 
     if (!keepsEnteredMaximum) delete entered[name];
     if (value === original) delete entered.timeout;
     else entered.timeout = [value];
+    for (const kept of now().start.timeouts[protocol].filter(({ is_kept }) => is_kept)) {
+      if (entered.timeout) entered[kept.name] ??= kept.values;
+      else if (isUnchanged(kept, entered)) delete entered[kept.name];
+    }
   }
   change({ timeouts: Object.keys(entered).length ? { ...others, [protocol]: entered } : others });
 }
@@ -52,18 +58,18 @@ export function Timeouts({ state }: { state: State }) {
       {state.start.timeouts[protocol].map((timeout) => {
         const { name, doc } = timeout, { values } = current.find((each) => each.name === name) ?? timeout, { label, unit, scale } = describe(timeout);
         return (
-          <span key={protocol + name} title={doc} class={name in entered || (timeout.is_main && 'timeout' in entered) ? 'changed' : ''}>
+          <span key={protocol + name} title={doc} class={!isUnchanged(timeout, entered) || (timeout.is_main && 'timeout' in entered) ? 'changed' : ''}>
             <span>{label}</span>
             {values.map((value, end) => <>
               {end > 0 && 'to'}
               <NumberInput value={+(value * scale).toPrecision(5)} label={[label, values.length > 1 && (end ? 'maximum' : 'minimum'), unit && `in ${unit}`].filter(Boolean).join(' ')}
-                enter={(number) => inTurn('timeouts', () => edit(protocol, timeout, end, +(number / scale).toPrecision(9)))} />
+                enter={(number) => edit(protocol, timeout, end, +(number / scale).toPrecision(9))} />
             </>)}
             <i>{unit}</i>
           </span>
         );
       })}
-      {Object.keys(entered).length > 0 && <button class="link" onClick={() => inTurn('timeouts', () => change({ timeouts: others }))}>Reset</button>}
+      {Object.keys(entered).length > 0 && <button class="link" onClick={() => change({ timeouts: others })}>Reset</button>}
     </div>
   );
 }

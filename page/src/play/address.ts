@@ -12,8 +12,9 @@ export function toAddress(source: string, setup: Setup): string {
   return [`scenario=${source}`, ...(setup.row ? [`row=${setup.row}`] : []), `protocol=${setup.protocol}`, `seed=${setup.seed}`, ...fence, ...timeouts, ...faults].join('&');
 }
 
+export const isEqual = (one: Setup, other: Setup) => toAddress('', one) === toAddress('', other);
 /** Return whether two setups differ at most in their seeds. */
-export const isSame = (one: Setup, other: Setup) => toAddress('', { ...one, seed: other.seed }) === toAddress('', other);
+export const isSame = (one: Setup, other: Setup) => isEqual({ ...one, seed: other.seed }, other);
 
 /** Decode a setup. A part that does not fit the scenario is an error, because leaving it out would give another run. */
 export function fromAddress(address: string, start: Start): Setup {

@@ -1,8 +1,9 @@
 // What a click on a node or a link of the cluster does: it adds a fault at the cursor, or ends the one that is in effect.
 import type { Action, Editor } from '../cluster/Cluster';
 import { spansOf } from './EditableFault';
-import { type FaultSetup, TOOLS } from './setup';
-import { addValid, change, deadline, editFault, inTurn, newFault, now, pick, place, remove } from './state';
+import { add, editFault, newFault, place, remove } from './faults';
+import { type FaultSetup, TOOLS, deadline } from './setup';
+import { change, now } from './state';
 
 const ENDINGS: Record<string, string> = { crash: 'Restart', pause: 'Resume', partition: 'Heal the partition', drift: 'Correct the clock' };
 
@@ -20,7 +21,8 @@ function begin(label: string, kind: string, at: number, who: string[]): Action[]
   const length = kind === 'pause' || kind === 'drift' ? Math.min(TOOLS[kind].length, end / 3) : end - from;
   // If it would conflict with a later fault, it ends where that one begins.
   const waits = setup.faults.map((other) => (other.at ?? 0) - from).filter((wait) => 0 < wait && wait < length).sort((a, b) => b - a);
-  return [{ label, apply: () => inTurn('faults', () => addValid([length, ...waits].map((each) => newFault(kind, from, each, who)))) }];
+  const candidates = [length, ...waits].map((each) => newFault(kind, from, each, who));
+  return [{ label, apply: () => add(candidates[0], candidates) }];
 }
 
 /** Return the action that moves a node to the side that a partition has cut off, or else that of a new partition. */
@@ -33,7 +35,7 @@ function partition(node: string, at: number): Action[] {
   const who = [...side, node, ...old.who!.filter((name) => view.clients.includes(name))];
   const faults = setup.faults.flatMap((fault) => {
     if (fault !== old) return [fault];
-    const joined = place({ ...old, at: from, for: old.for! - lasted, who: pick(who) });
+    const joined = place({ ...old, at: from, for: old.for! - lasted, who, isPicked: true });
     return lasted < 0.001 ? [joined] : [place({ ...old, for: lasted }), joined];
   });
   return [{ label: `Join the side of ${side.join(', ')}`, apply: () => change({ faults }) }];

@@ -1,11 +1,11 @@
 // Calls to the engine, which runs in the Python process that served the page or, on a static site, in a web worker.
 import type { Calls } from './setup';
 
-type Ask = (call: string, text: string) => Promise<string>;
-
 /** The static site's `index.html` names a worker; that of `leadersim play` does not. */
 const { worker } = document.documentElement.dataset;
-const send = worker ? inBrowser(worker) : inProcess();
+const send = worker ? inBrowser(worker) : inProcess;
+/** More calls at once would delay the run on the screen: the worker takes them in turn, and a browser opens only six connections to a server. */
+export const BACKGROUND_CALLS = worker ? 1 : 4;
 
 /** The engine has answered, and rejects the scenario or the setup. */
 export class Refusal extends Error {}
@@ -29,29 +29,21 @@ export function takeToken(): boolean {
 }
 
 /** Call the local server. */
-function inProcess(): Ask {
-  return async (call, body) => {
-    const answer = await fetch(call, { method: 'POST', headers: { 'X-Token': localStorage.getItem('token') ?? '' }, body }).catch(() => null);
-    if (answer?.status === 403) throw new Unreachable('The server refused this page. Open the address that leadersim play printed, with its token.');
-    if (!answer?.ok) throw new Unreachable('The server has stopped. Start it again with the same command, and paste its new address into this tab to keep your changes.');
-    return answer.text();
-  };
+async function inProcess(call: string, body: string): Promise<string> {
+  const answer = await fetch(call, { method: 'POST', headers: { 'X-Token': localStorage.getItem('token') ?? '' }, body }).catch(() => null);
+  if (answer?.status === 403) throw new Unreachable('The server refused this page. Open the address that leadersim play printed, with its token.');
+  if (!answer?.ok) throw new Unreachable('The server has stopped. Start it again with the same command, and paste its new address into this tab to keep your changes.');
+  return answer.text();
 }
 
-/** Call the worker, one request at a time. `glance` and `compare` go last, so that a drag waits for at most one of them. */
-function inBrowser(address: string): Ask {
-  type Request = { call: string; text: string; done: (answer: string) => void; fail: (error: Error) => void };
-  const waiting: Request[] = [];
-  let current: Request | undefined;
-  const next = () => {
-    current = waiting.splice(Math.max(0, waiting.findIndex(({ call }) => call !== 'glance' && call !== 'compare')), 1)[0];
-    if (current) engine.postMessage([current.call, current.text]);
-  };
+/** Call the worker, which answers in the order of the calls. */
+function inBrowser(address: string): typeof inProcess {
+  const waiting: { done: (answer: string) => void; fail: (error: Error) => void }[] = [];
   const engine = new Worker(address, { type: 'module' });
-  engine.onmessage = ({ data }) => { current!.done(data); next(); };
-  engine.onerror = ({ message }) => current?.fail(Error(`This browser cannot run Python: ${message || 'it is too old'}`));
+  engine.onmessage = ({ data }) => waiting.shift()!.done(data);
+  engine.onerror = ({ message }) => waiting.shift()?.fail(Error(`This browser cannot run Python: ${message || 'it is too old'}`));
   return (call, text) => new Promise((done, fail) => {
-    waiting.push({ call, text, done, fail });
-    if (!current) next();
+    waiting.push({ done, fail });
+    engine.postMessage([call, text]);
   });
 }

@@ -1,19 +1,21 @@
 // The user's setup, and what the engine answers. leadersim/_play/playground.py turns a setup into a scenario.
 import type { Animation, CloseUp, Drawing } from '../drawing';
 
-/** A fault, with times in seconds. `of` is its index in the file, or null if it is new. Other null fields keep the file's value. */
-export interface FaultSetup { of: number | null; kind: string; moves: boolean; at: number | null; for: number | null; who: string[] | null }
+/** A fault, with times in seconds. `of` is its index in the file, or null if it is new. Other null fields keep the file's value.
+ * If its target `isPicked` on the page, it may be replaced with "leader". That of a file or a link stays as it is written.
+ * A fault that was just added has `candidates` until the engine has said which of them the scenario allows. */
+export interface FaultSetup { of: number | null; kind: string; moves: boolean; at: number | null; for: number | null; who: string[] | null; isPicked?: boolean; candidates?: FaultSetup[] }
 /** `timeouts` holds the values that were entered for each protocol, where `timeout` is that of `--set`. `row` names the example that replaces the file of a lesson with a table. */
 export interface Setup { row?: string; protocol: string; seed: number; fenced: boolean | null; faults: FaultSetup[]; timeouts: Record<string, Record<string, number[]>> }
 /** A parameter that the user can change: one number or the two ends of a range, in `seconds` or without a unit.
- * The one that `is_main` is set by `timeout`. A product may clamp or round the `values` to those `in_effect`. */
-export interface Timeout { name: string; doc: string; seconds: boolean; is_main: boolean; values: number[]; in_effect: number[] }
+ * The one that `is_main` is set by `timeout`, and the others follow it unless they are `is_kept`. A product may clamp or round the `values` to those `in_effect`. */
+export interface Timeout { name: string; doc: string; seconds: boolean; is_main: boolean; is_kept: boolean; values: number[]; in_effect: number[] }
 export interface Start {
   /** The scenario that the page starts from, as a link has it. With a setup, it decides everything that the page shows. */
   source: string;
   name: string; title: string; description: string; remarks: string[]; conditions: string[]; has_link: boolean; needs_trust: boolean; setup: Setup;
   protocols: Record<string, string>; timeouts: Record<string, Timeout[]>; notes: Record<string, string>;
-  compared_seeds: number;
+  missing_tabs: string[]; compared_seeds: number;
   /** The examples under which a lesson compares the protocols. */
   rows: { title: string; description: string; setup: Setup }[];
   /** Outside the course, the menu is empty. `free_play` names the example that follows the lessons. */
@@ -53,6 +55,14 @@ export function tabsOf({ protocols }: Start, { protocol }: Setup): [key: string,
   const keyOf = (title: string) => [protocol, ...Object.keys(protocols)].find((key) => protocols[key] === title)!;
   return [...new Set(Object.values(protocols))].map((title) => [keyOf(title), title]);
 }
+
+/** Return the lane of the leader at a time in seconds, or -1 if there is none. A leader at 0 was elected in the warm-up. */
+export function leaderAt(view: RunView, at: number): number {
+  return view.leaderships.filter(([, from, to]) => (from === 0 || from < at * 1e6) && to >= at * 1e6).at(-1)?.[0] ?? -1;
+}
+
+/** Return the time in seconds before which a fault must begin. A run can end before its duration, or go on after it. */
+export const deadline = (view: RunView) => Math.min(view.end, view.duration) / 1e6;
 
 /** Return the CSS class for the most severe of some findings: red for harm, amber for a doubt or a warning. */
 export function tone(findings: { severity: Severity }[]): string {

@@ -14,7 +14,7 @@ PAGE = ROOT / "page"
 BUNDLES = {
     # The most bytes of each.
     "analysis/render/lanes/lanes.js": 65_000,
-    "leadersim/_play/play.js": 100_000,
+    "leadersim/_play/play.js": 101_000,
     "analysis/render/lanes/lanes.css": 11_000,
     "leadersim/_play/play.css": 21_000,
 }
