@@ -250,20 +250,6 @@ def test_undo_takes_back_start_over_after_a_reload_and_another_lesson(browser, s
     assert "Your prediction was right" in page.locator(".answer").inner_text()
 
 
-def test_work_that_was_stored_by_version_7_4_opens(browser, server):
-    opened = PlayOneTab(browser, server, "scenario=04-lease")
-    items = {
-        "address 09-pause": "scenario=09-pause&protocol=own&seed=5&fence=on&0=leader@2:6",
-        "prediction 09-pause": "rejected",
-        "fenced 09-pause": "true",
-    }
-    opened.page.evaluate("items => Object.assign(sessionStorage, items) && null", items)
-    choose_lesson(opened, "09-pause")
-
-    assert opened.page.url.endswith(items["address 09-pause"])
-    assert "Your prediction was right" in opened.page.locator(".answer").inner_text()
-
-
 def test_a_reload_keeps_the_setup_if_the_storage_is_full(browser, server):
     opened = PlayOneTab(browser, server, "scenario=04-lease")
     digest = opened.shown()

@@ -1,4 +1,4 @@
-/* built by `make -C page bundles` from sources with a hash of 94a50b8e27acc5bf25afaf94fe60b98404e064a52466f2f5f04a20d9c0810bd1
+/* built by `make -C page bundles` from sources with a hash of 667bedcd628c4d1755dfaa024d2c8efb608238c914ec85b3f0a30c9772b47372
   With Preact:
   The MIT License (MIT)
   

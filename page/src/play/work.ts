@@ -45,9 +45,8 @@ export function saveWork(source: string, { setup, prediction, acted, wasFenced, 
 
 /** Return the work on a scenario as it was left. If there is none, it begins with the setup of `address`. */
 export function loadWork(start: Start, address: string): Work {
-  const read = (item: string) => sessionStorage.getItem(`${item} ${start.source}`), saved = read('work');
+  const saved = sessionStorage.getItem(`work ${start.source}`);
   if (saved) return JSON.parse(saved);
-  // A tab that was opened with leadersim 7.4 has its work in three items.
-  const setup = fromAddress(read('address') ?? address, start);
-  return { setup, prediction: read('prediction') ?? '', acted: opensAnswer(setup, start), wasFenced: read('fenced') === 'true', earlier: [] };
+  const setup = fromAddress(address, start);
+  return { setup, prediction: '', acted: opensAnswer(setup, start), wasFenced: false, earlier: [] };
 }
