@@ -47,6 +47,7 @@ MENTION = re.compile(
 )
 OMITTED = re.compile(r"^\.\.\.\n", re.MULTILINE)
 TOOK = re.compile(r" in [0-9.]+s$", re.MULTILINE)  # what pytest says of its own time
+LONG_WAIT = re.compile(r"\n?leadersim: .* To wait less, .*\n")  # only a slow machine says this
 
 Shown = Callable[[str], str]
 
@@ -65,11 +66,12 @@ def shown(tmp_path: Path, monkeypatch: pytest.MonkeyPatch, capsys: pytest.Captur
     def run(command: str) -> str:
         program, *arguments = shlex.split(command.replace("\\\n", ""))
         if program == "pytest":
-            return subprocess.run(
+            screen = subprocess.run(
                 [sys.executable, "-m", "pytest", "-p", "no:cacheprovider", *arguments],
                 env=os.environ | {"PYTHONPATH": str(ROOT), "PYTEST_ADDOPTS": ""},
                 capture_output=True, text=True,
             ).stdout  # fmt: skip
+            return LONG_WAIT.sub("", screen)
         monkeypatch.setattr(sys.stdout, "isatty", lambda: True, raising=False)
         code, printed = status(arguments), capsys.readouterr()
         # A command may be shown without its output, or with a refusal on stdout.
