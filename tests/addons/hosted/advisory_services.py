@@ -1,4 +1,4 @@
-"""A service that watches the connection of its advisory lock, and two that take an error for the lock."""
+"""Services with an advisory lock. Two of them take an error for the lock."""
 
 import threading
 import time
@@ -64,6 +64,18 @@ def polling():
     lead_despite_error(poll)
 
 
+def taking_turns():
+    works = False
+    leading(lambda: works)
+    while True:
+        with connect() as connection:
+            connection.execute("SELECT pg_advisory_lock(1)")
+            works = True
+            time.sleep(1)
+            works = False
+
+
+TAKING_TURNS = service(taking_turns, {"db": servers.postgres})
 WATCHING = service(watching, {"db": servers.postgres})
 WAITING = service(waiting, {"db": servers.postgres})
 POLLING = service(polling, {"db": servers.postgres})
