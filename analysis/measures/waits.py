@@ -35,9 +35,11 @@ def measure_untimed_wait_s(facts: Facts, metric: str, allows_handovers: bool) ->
 
     Args:
         facts: The run.
-        metric: "election_time" or "failover_time".
+        metric: "election_time", "failover_time" or "handover_time".
         allows_handovers: Whether handovers have a limit of their own.
     """
+    if metric == "handover_time":
+        return _measure_wait_after_handover_s(facts)
     longest_ns = 0
     for from_ns, to_ns, change in find_waits(facts, metric):
         if change and select_changes([change], metric):
@@ -47,6 +49,22 @@ def measure_untimed_wait_s(facts: Facts, metric: str, allows_handovers: bool) ->
             # If a leader hangs at 10 s and is stopped at 23 s, the first 13 s are no part of the deploy.
             to_ns = min(to_ns, change.fault.at_ns)
         longest_ns = max(longest_ns, to_ns - from_ns)
+    return longest_ns / SECOND
+
+
+def _measure_wait_after_handover_s(facts: Facts) -> float:
+    """Return the longest time from the start of a handover to the end of a wait that follows it, or 0.
+
+    After `SENTINEL FAILOVER`, the new master can serve at once, but the clients stay with the old one.
+    """
+    longest_ns = 0
+    periods = list(_find_unserved_periods(facts))
+    for change in select_changes(facts.leader_changes, "handover_time"):
+        for from_ns, to_ns in periods:
+            follows = change.to_ns <= from_ns <= change.to_ns + facts.start.client_timeout_ns
+            faults = facts.history.select_overlapping(change.to_ns, to_ns)
+            if follows and all(span.start is change.fault for span in faults):
+                longest_ns = max(longest_ns, to_ns - change.onset_ns)
     return longest_ns / SECOND
 
 

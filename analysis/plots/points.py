@@ -11,6 +11,7 @@ from matplotlib.axes import Axes
 from matplotlib.markers import CARETDOWN, CARETUP
 from matplotlib.transforms import offset_copy
 
+from analysis.compare.year.table import BEST
 from analysis.plots.style import INK, darken, em, figure_of, grey, tint
 from analysis.render import LABELS
 
@@ -23,6 +24,7 @@ _OUTLINES = {
     LABELS["unsafe_as_expected"]: "h",
     "undecided": "s",
     "unsafe": "x",
+    BEST: "*",
 }
 
 
@@ -90,7 +92,13 @@ def _mark_point(ax: Axes, x: float, point: Point, style: dict[str, Any]) -> None
         ax.plot(x, low, **style)
         note_em = _ARROW_EM + 0.4
     for outline in point.outlines:
-        mark(x, point.top, label=outline, marker=_OUTLINES[outline], markersize=em(1.35))
+        mark(
+            x,
+            point.top,
+            label=outline,
+            marker=_OUTLINES[outline],
+            markersize=em(2.2 if outline == BEST else 1.35),
+        )
     if point.is_filled:
         ax.plot(x, point.top, **style | {"markerfacecolor": style["color"]})
     if point.note:

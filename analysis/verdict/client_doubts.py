@@ -127,7 +127,7 @@ def find_lucky_timing(metrics: Metrics) -> Iterator[Doubt]:
     is_at_risk = facts.start.resources and not facts.start.fenced and not facts.stale_writes
     if is_at_risk and was_replaced_while_absent(facts):
         work = {"workload.work": facts.start.longest_work} if facts.start.longest_work else {}
-        fix: Fix = {**work, **shorten_isolations(facts), "seeds": 20}
+        fix: Fix = {**work, **shorten_isolations(facts), "seeds": 300}
         yield Doubt(_doubt_absent_damage(metrics), fields={}, fix=fix)
 
 

@@ -47,7 +47,7 @@ def check_condition(
     check = CheckResult(expectation.name, kind, "ok", expectation.text, is_minimum=is_minimum)
     if name == "election_time" and observed is not None:
         check = check._replace(is_handover=metrics.observe("failover_time") is None)
-    if name in TIMES_OF_REPLACEMENT and expectation.is_limit:
+    if name in TIMES and expectation.is_limit:
         # Clients can wait longer than any leader change takes. That can fail a limit, but never meets it.
         wait_s = measure_untimed_wait_s(facts, name, "handover_time" in limited)
         check = check._replace(wait_s=wait_s)

@@ -149,6 +149,10 @@ def test_a_misspelt_flag_of_a_known_program_is_an_error(flag, code, capsys):
         ("# not for consul\nETCD_ELECTION_TIMEOUT=$SLOW etcd", "etcd --members 3"),
         ("consul agent -server -bootstrap-expect 5", "consul --members 5"),
         (
+            "consul agent -hcl 'performance { raft_multiplier = 2 }'",
+            "consul --members 3 --set raft_multiplier=2",
+        ),
+        (
             "kube-scheduler --leader-elect-lease-duration=1m",
             "kubernetes --members 2 --set lease_duration=1min",
         ),
@@ -170,3 +174,62 @@ def test_the_examples_of_each_system_suffice(system):
     settings = [f"--set={key}={value}" for key, value in USUAL_VALUES[system].items()]
 
     assert status(["check", system, *settings, "--findings-only"]) == 0
+
+
+def test_a_refused_script_names_the_setting_that_only_a_run_would_show(capsys):
+    assert lint({"start.sh": 'etcd --heartbeat-interval "$BEAT"'}) == 2
+    assert "Add heartbeat_interval with --set" in capsys.readouterr().out
+
+
+def write_scheduler(lease="a", placement="restartPolicy: Always"):
+    return {
+        "a.yaml": f"""
+kind: Deployment
+metadata: {{name: a}}
+spec:
+  replicas: 2
+  template:
+    spec:
+      {placement}
+      containers:
+        - name: a
+          image: registry.k8s.io/kube-scheduler:v1.34.0
+          args: ['--leader-elect-resource-name={lease}', '--release-name=$(POD)']
+          env:
+            - {{name: POD, valueFrom: {{fieldRef: {{fieldPath: metadata.name}}}}}}
+            - {{name: SPACE, valueFrom: {{fieldRef: {{fieldPath: metadata.namespace}}}}}}
+"""
+    }
+
+
+def write_redis(renamed, known=""):
+    return {"sentinel.conf": SENTINEL + known, "redis.conf": f"rename-command {renamed}\n"}
+
+
+CONSUL = "server = true\nbootstrap_expect = 3\nread_replica = %s\n"
+NOMAD = "server {\n enabled = true\n bootstrap_expect = 3\n non_voting_server = %s\n}\n"
+VAULT = 'storage "raft" {\n retry_join_as_non_voter = %s\n}\n'
+OF_REDIS = ["--members=3", "--replicas=2"]
+
+
+@pytest.mark.parametrize(
+    ("harmful", "harmless", "options"),
+    [
+        (write_scheduler("$(POD)"), write_scheduler("$(SPACE)"), []),
+        (write_scheduler(placement="nodeName: a"), write_scheduler(), []),
+        (
+            write_scheduler(placement="nodeSelector: {kubernetes.io/hostname: a}"),
+            write_scheduler(placement="nodeSelector: {kubernetes.io/os: linux}"),
+            [],
+        ),
+        (write_redis('SLAVEOF ""'), write_redis('REPLICAOF ""'), OF_REDIS),
+        (write_redis('CLIENT ""'), write_redis('FLUSHALL ""'), OF_REDIS),
+        (write_redis("CONFIG x"), write_redis("CONFIG x", "sentinel rename-command m config X\n"), OF_REDIS),
+        ({"consul.hcl": CONSUL % "true"}, {"consul.hcl": CONSUL % "false"}, []),
+        ({"nomad.hcl": NOMAD % "true"}, {"nomad.hcl": NOMAD % "false"}, []),
+        ({"vault.hcl": VAULT % "true"}, {"vault.hcl": VAULT % "false"}, ["--members=3"]),
+    ],
+)
+def test_members_that_cannot_replace_each_other_do_not_pass(harmful, harmless, options):
+    assert lint(harmful, *options) == 3
+    assert lint(harmless, *options) == 0

@@ -69,7 +69,7 @@ def test_a_second_setting_gets_panels_that_all_have_the_target() -> None:
 
     assert [panel.get_title("left") for panel in panels] == ["nodes=3", "nodes=5"] * 2
     assert [read_lines(panel, "B") for panel in panels] == [[[3, 6]], [[5, 10]], [[10, 10]], [[10, 10]]]
-    assert [label.split()[0] for label in read_legend(ax)] == ["A", "B", "target"]
+    assert [label.split()[0] for label in read_legend(ax)] == ["A", "B", "best", "target"]
     assert [len(read_lines(panel, read_legend(ax)[-1])) for panel in panels] == [1, 1, 0, 0]
     assert panels[0].get_ylim() == panels[1].get_ylim()
     assert 50 < ax.get_ylim()[1] < 60
@@ -102,9 +102,8 @@ def test_the_far_limit_of_an_undecided_design_is_cut_off_and_printed() -> None:
 def test_the_best_design_and_an_unsafe_one_are_marked() -> None:
     years = [design("A", 1, 10, verdict="fail", unsafe_incidents=2), design("A", 2, 20), design("A", 3, 30)]
     ax = plots.review(gather(*years, allowed_s=50))
-    texts: Any = ax.texts
 
-    assert [(text.get_text(), text.xy) for text in texts] == [("best", (2, 20))]
+    assert read_lines(ax, "best") == [[20]]
     assert read_lines(ax, "unsafe") == [[10]]
 
 

@@ -415,6 +415,34 @@ def test_pytest_judges_a_file_and_the_fixture_on_many_seeds(lucky_file, tmp_path
     assert lines[-1].startswith("2 failed, 2 passed")
 
 
+def test_the_fixture_runs_the_seeds_that_pytest_names(lucky_file, tmp_path):
+    (tmp_path / "test_it.py").write_text("def test_it(simulate):\n    simulate('lucky.yaml')\n")
+    lucky = find_lucky_seed()
+
+    assert pytest_in(tmp_path, "test_it.py", f"--leadersim-seeds={lucky}..{lucky}").returncode == 0
+    assert pytest_in(tmp_path, "test_it.py", "--leadersim-seeds=10").returncode == 1
+
+
+def test_a_plain_run_says_why_it_cannot_be_resumed(lucky_file, capsys):
+    assert status(["run", lucky_file, "-q", "-o", "saved"]) == 1
+    assert status(["run", lucky_file, "-o", "saved", "--resume"]) == 2
+    assert "repeat that command without --resume" in squeeze(capsys.readouterr().err)
+
+
+def test_a_failure_names_no_required_problem_and_gives_each_excuse_once():
+    scenario = make_scenario(
+        {"name": "lease", "nodes": 2, "timeout": "2s"},
+        "8s",
+        {"at": "1s..2s", "pause": "leader", "for": "3s"},
+        workload={"name": "external-store", "rate": "2/s", "work": "200ms"},
+        expect={"stale_writes": ">= 1", "longest_outage": "< 100ms"},
+    )
+    verdict = squeeze(judge(scenario, seeds=range(10))).partition("FAILED The")[2]
+
+    assert verdict.startswith(" runs did not meet the expectation for longest_outage.")
+    assert verdict.count("not counted as a bug") == 1
+
+
 @pytest.mark.slow
 def test_the_tables_of_a_folder_count_split_brain_in_all_judged_runs(tmp_path, capsys):
     """A Kubernetes leader that wakes up goes on leading. One seed in three pauses it."""

@@ -335,12 +335,20 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
     leaves = _find_merged(draft, "leave_on_terminate")
     if draft.system == "nomad" and leaves and value_of(leaves, "flag"):
         draft.report("leaves-on-terminate", leaves.location)
+    _refuse_non_voter(draft, *(() if draft.system == "consul" else block))
     if misplaced := _find_last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
     site = _find_last(documents, "region" if draft.system == "nomad" else "datacenter")
     draft.cluster = site and site.node.text
     draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
     return draft
+
+
+def _refuse_non_voter(draft: Draft, *block: str) -> None:
+    for key in ("read_replica", "non_voting_server", "retry_join_as_non_voter"):
+        if (entry := _find_last(draft.sources, *block, key)) and not _is_false(entry):
+            reason = f"{key} makes this a server without a vote; pass only the files of the voters"
+            draft.refuse("unsupported", reason, entry.location)
 
 
 def _read_vault(document: ConfigDocument) -> Iterator[Draft]:

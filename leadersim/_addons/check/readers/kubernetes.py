@@ -8,6 +8,7 @@ from leadersim._addons.check.election import FileSetting, Unit
 from leadersim._addons.check.readers.documents import (
     ASSIGNED,
     KEYED,
+    UNKNOWN,
     ConfigEntry,
     ConfigNode,
     printable,
@@ -34,6 +35,7 @@ _NAMES = {
     "retry_period": rf"{_START}((lease)?retryperiod|leaseretry){_END}",
     "release_on_cancel": rf"{_START}releaseoncancel",
     "identity": r".*(leaderelect(ion)?|holder)identity",  # not `--leader-election-id`, which names the Lease
+    "lease": r".*leaderelect(ion)?(id|(resource|lock|lease)?name)|.*(?<!re)lease(lock)?name",
     "switch": r"(.*enable|use)?leaderelect(ion)?(enabled?)?|.*leaderelect(ion)?enabled?|vipleaderelection",
     "off": r"(disable|no)leaderelect(ion)?|leaderelect(ion)?disabled?",
 }
@@ -115,7 +117,29 @@ def _read_workload(workload: Resource, manifests: Manifests) -> dict[ConfigNode,
         )
     for draft in drafts.values():
         _count_replicas(draft, workload, manifests.find_autoscaler(workload))
+        if draft.may_have_several:
+            _refuse_one_machine(draft, workload)
+    for container in workload.read_containers():
+        if container.node in drafts and drafts[container.node].may_have_several:
+            _refuse_own_leases(drafts[container.node], container)
     return drafts
+
+
+def _refuse_one_machine(draft: Draft, workload: Resource) -> None:
+    template = workload.node["spec"]["template"]["spec"]
+    if machine := template["nodeName"] or template["nodeSelector"]["kubernetes.io/hostname"]:
+        reason = "all replicas are placed on one node and would fail together, unlike the simulated ones"
+        draft.refuse("unsupported", reason, machine.location)
+
+
+def _refuse_own_leases(draft: Draft, container: Container) -> None:
+    if name := _find_last([*container.variables.values(), *container.flags], "lease"):
+        text = container.expanded.get(name.name) or container.expand(name.node.text)
+        if UNKNOWN in text:
+            reason = (
+                "the name of the Lease can differ between the pods, so each of them may lead; give them one"
+            )
+            draft.refuse("unsupported", reason, name.location)
 
 
 def _count_replicas(draft: Draft, workload: Resource, autoscaler: ConfigNode) -> None:

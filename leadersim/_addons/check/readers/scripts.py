@@ -7,7 +7,7 @@ import re
 from collections.abc import Iterator
 
 from leadersim._addons.check.readers.documents import USUAL_VALUES, ConfigEntry, ConfigNode, write_call
-from leadersim._addons.check.readers.draft import Draft
+from leadersim._addons.check.readers.draft import Draft, letters
 from leadersim._addons.check.readers.operators import find_values
 from protocols.api import MS
 from sim.syntax.quantities import duration
@@ -23,7 +23,7 @@ _PROGRAMS = {
     "etcd": "etcd",
 }
 """How a script names each system. One that uses another as its store comes before it."""
-_SETTING = re.compile(r"""(?<![\w-])-*([a-z][\w-]*)(?=(?:=| +)["']?([^\s"'\\]+))""", re.IGNORECASE)
+_SETTING = re.compile(r"""(?<![\w-])-*([a-z][\w-]*)(?=(?: *= *| +)["']?([^\s"'\\]+))""", re.IGNORECASE)
 _PREFIX = re.compile("^(etcd_|zoo_|leader-elect-)", re.IGNORECASE)
 
 
@@ -37,13 +37,17 @@ def suggest_command(script: str, draft: Draft) -> str:
     """Return advice with a command for the system of an empty draft, without a final full stop."""
     entries = list(_list_entries(script))
     values = _count_members(entries) | find_values(draft, entries)
+    named = {letters(entry.name) for entry in entries}
+    unread = [key for key in draft.settings if letters(key) in named and key not in values]
     for key in values.keys() & draft.settings.keys():
         if draft.settings[key].unit == "ms":  # so that the user finds the number of the script again
             values[key] = f"{duration(values[key]) // MS}ms"
     usual = USUAL_VALUES[draft.system]
     examples = [key for key in usual if key not in values]
     advice = f"check the values that it seems to have: `{write_call(draft.system, usual | values)}`"
-    return f"{advice}. Put in your own {', '.join(examples)}" if examples else advice
+    if examples:
+        advice += f". Put in your own {', '.join(examples)}"
+    return f"{advice}. Add {', '.join(unread)} with --set, since only a run shows that" if unread else advice
 
 
 def _remove_comments(script: str) -> str:

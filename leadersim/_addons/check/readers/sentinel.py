@@ -11,7 +11,7 @@ from collections import defaultdict
 from collections.abc import Callable, Container, Iterable, Iterator
 from contextlib import suppress
 from dataclasses import replace
-from itertools import chain
+from itertools import chain, product
 from pathlib import Path
 
 from analysis.grouping import group_by
@@ -91,6 +91,7 @@ _NO_SUCH_MASTER = 'Sentinel rejects this line ("No such master with specified na
 _WRONG_COUNT = f"{_UNRECOGNIZED}: it has the wrong number of arguments, and a comment needs a line of its own"
 _SERVER = re.compile(
     r"min-replicas-.*|append(only|fsync)|save|include|replica(of|-priority)|masterauth|dbfilename|maxmemory.*|repl-\w+-?\w*"
+    r"|rename-command"
 )
 _NAMES = {key: usual.name for key, usual in OF_SENTINEL.items()}
 _INCLUDES_MAX = 3
@@ -195,6 +196,8 @@ def _parse_directives(lines: Iterable[ConfigNode]) -> Directives:
             name = words[0].text.lower()
             value = _join_addresses(words[1:]) if name == "bind" else words[1]
             directives[_normalise(name)] = ConfigEntry(name, value, SPACED)
+            if name == "rename-command":  # there is one for each command
+                directives[f"{name} {value.text.lower()}"] = ConfigEntry(name, words[-1], SPACED)
     return directives
 
 
@@ -270,6 +273,7 @@ def _read_masters(
         _read_identities(draft, text, directives)
         _read_sentinel(draft, entries, name or "NAME")
         _read_servers(draft, servers)
+        _refuse_renamed_commands(draft, _find_renames(text, master), servers)
         if include:
             # Only `sentinel monitor` sets the quorum, and Sentinel rejects a second one.
             for key in OF_SENTINEL.keys() - {"quorum"}:
@@ -381,6 +385,28 @@ def _refuse_repeated_ids(draft: Draft, lines: list[list[ConfigNode]]) -> None:
             reason = 'Sentinel rejects this line ("Duplicate runid for sentinel"); remove it'
             draft.refuse("invalid", reason, words[4].location)
         seen.add(words[4].text)
+
+
+def _find_renames(text: list[ConfigNode], master: str) -> dict[str, str]:
+    """Return the names under which a sentinel sends commands to the servers of a master, in lower case."""
+    renames = {}
+    for line in text:
+        match [word.text for word in _split(line)]:
+            case [first, option, name, old, new] if f"{first} {option}".lower() == "sentinel rename-command":
+                renames[name, old.lower()] = new.lower()
+    return {old: new for (name, old), new in renames.items() if name == master}
+
+
+def _refuse_renamed_commands(draft: Draft, known: dict[str, str], servers: list[Directives]) -> None:
+    """Refuse a server that hides a command of the promotion. Redis 8.8 then never promoted a replica."""
+    for server, command in product(servers, ("slaveof", "config", "client")):
+        renamed = server.get(f"rename-command {command}")
+        if renamed and not (renamed.node.text and renamed.node.text.lower() == known.get(command)):
+            reason = (
+                f"Sentinel cannot promote a replica without {command.upper()}, which is renamed here; keep "
+                "the command, or give its new name in `sentinel rename-command`"
+            )
+            draft.refuse("unsupported", reason, renamed.location)
 
 
 def _count_known(draft: Draft, lines: list[list[ConfigNode]]) -> None:
