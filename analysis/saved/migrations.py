@@ -22,6 +22,8 @@ DROPPED = {
 ADDED_FIELDS: dict[str, dict[str, object]] = {
     "recovery-overdue": {"when": ""},
     "downtime-unfinished": {"advice": ""},
+    "no-fsync": {"accept": "--set accept=no-fsync"},
+    "requirement-beyond-model": {"size": ""},
     "violation-excused": {
         "what": "{properties:and} was violated",
         "because": "the run broke an assumption ({excuse})",

@@ -197,8 +197,8 @@ majority-returns:
     protocol: etcd-cluster
     faults:
       - {at: 10s, crash: followers, for: 60s}
-  changes: [{fault: 0, count: 10, election: 60.4, blocked: 60, failover: 60.5}]
-  per_run: {downtime: 60.5, availability_percent: 31.7}
+  changes: [{fault: 0, count: 10, election: 60.3, blocked: 60, failover: 60.3}]
+  per_run: {downtime: 60.3, availability_percent: 32.0}
 
 # The new leader serves one client of five until the partition heals.
 most-clients-with-old-leader:

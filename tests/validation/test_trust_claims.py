@@ -19,6 +19,7 @@ from validation.calibration.models import experiment
 ACCURACY, README = ROOT / "docs" / "reference" / "accuracy.md", ROOT / "README.md"
 COMPARISONS = ROOT / "validation" / "comparisons.md"
 OWN_FILES = {
+    "nomad-cluster": "nomad.csv",
     "vault-cluster": "vault.csv",
     "consul-lock": "consul_lock.csv",
     "patroni": "patroni.csv",
@@ -117,8 +118,8 @@ def test_readme_counts_the_bugs_that_were_found() -> None:
     rows = list(table(page, "| release | bug |"))
 
     assert [release.split()[0] for release, _, report in rows if report.startswith("[")] == ["kazoo"]
-    assert len(rows) == 17
-    for claim in ("found [seventeen bugs]", "one of them, in kazoo,"):
+    assert len(rows) == 18
+    for claim in ("found [eighteen bugs]", "one of them, in kazoo,"):
         assert claim in prose(README)
 
 

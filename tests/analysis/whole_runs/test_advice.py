@@ -167,6 +167,6 @@ def test_accepting_a_limitation_is_suggested_only_if_the_scenario_cannot_avoid_i
     fault: dict[str, object], advice: str
 ) -> None:
     scenario = {"duration": "3s", "protocol": "etcd-cluster", "faults": [{"at": "1s", **fault}]}
-    result = leadersim.run(scenario | {"expect": {"election_time": "< 9s"}})
+    result = leadersim.run(scenario | {"expect": {"election_time": "< 3s"}})  # no grace_period is that short
 
     assert suggest(result) == ["--set", advice]

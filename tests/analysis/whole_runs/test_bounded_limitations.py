@@ -65,14 +65,14 @@ def test_an_undecided_limit_shows_its_range_and_the_grace_period_that_meets_it()
     assert "UNKNOWN handover_time < 20s" in shown
     assert " to 34s 3/3" in shown
     assert "At worst, handover_time is 34s." in shown
-    assert "--set faults.0.grace_period=15s" in shown
+    assert "overrides={'faults.0.grace_period': '15s'}" in shown
     assert "accept" not in shown
     assert run("etcd-cluster", STOP, "handover_time: < 20s", **{"faults.0.grace_period": "15s"})
     assert not run("etcd-cluster", STOP, "handover_time: < 20s", **{"faults.0.grace_period": "16s"})
 
 
 def test_a_limit_below_the_takeover_can_only_be_accepted():
-    assert "accept=[instant-stop]" in str(run("etcd-cluster", STOP, "handover_time: < 4s"))
+    assert "{'accept': '[instant-stop]'}" in str(run("etcd-cluster", STOP, "handover_time: < 4s"))
 
 
 @pytest.mark.parametrize(
@@ -114,7 +114,7 @@ def test_the_setup_of_vault_doubts_only_times_and_offers_its_setting(protocol):
     quick, slow = (run(*arguments, **{"protocol.setup_time": each}) for each in ("1s", "6s"))
 
     assert list_unknown(unstated) == ["failover_time"]
-    assert "--set protocol.setup_time=6s" in str(unstated)
+    assert "{'protocol.setup_time': '6s'}" in str(unstated)
     assert slow.status == "pass"
     assert 6 < slow.metrics["failover_time"] > quick.metrics["failover_time"]
 

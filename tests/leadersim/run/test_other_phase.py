@@ -49,7 +49,7 @@ def test_a_stale_write_at_another_phase_is_no_pass_and_its_command_shows_it(tmp_
     assert status(["run", "a.yaml", "--seeds", "10", "--jobs", "1", "-o", "saved"]) == 3
     screen = capsys.readouterr().out
     assert "Nothing unsafe" not in screen
-    replay = screen.partition("replay: leadersim")[2].partition("why:")[0].replace("\\\n", "")
+    replay = screen.partition("see it fail: leadersim")[2].partition("why:")[0].replace("\\\n", "")
     assert status(shlex.split(replay)) == 1
     assert "stale-write" in capsys.readouterr().out
     assert find(leadersim.read("saved"))[0].fields["check"] == "stale_writes"
@@ -114,8 +114,8 @@ def test_no_other_phase_is_tried_needlessly(faults, monkeypatch):
     assert list_moved(make(*faults), 0, monkeypatch) == []
 
 
-def test_a_demonstration_of_a_problem_keeps_its_timing(monkeypatch):
-    assert list_moved(make(HANDOVER, BLIP, expect={"split_brain_time": ">= 1ms"}), 0, monkeypatch) == []
+def test_a_scenario_that_requires_a_problem_must_meet_its_other_checks_at_another_phase(monkeypatch):
+    assert len(list_moved(make(HANDOVER, BLIP, expect={"split_brain_time": ">= 1ms"}), 0, monkeypatch)) == 1
 
 
 def test_two_pauses_never_come_closer():
