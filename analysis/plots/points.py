@@ -97,7 +97,7 @@ def _mark_point(ax: Axes, x: float, point: Point, style: dict[str, Any]) -> None
             point.top,
             label=outline,
             marker=_OUTLINES[outline],
-            markersize=em(2.2 if outline == BEST else 1.35),
+            markersize=em(1.6 if outline == BEST else 1.35),
         )
     if point.is_filled:
         ax.plot(x, point.top, **style | {"markerfacecolor": style["color"]})

@@ -4,14 +4,13 @@ from collections.abc import Callable, Sequence
 from textwrap import fill
 
 from analysis.compare.dimensions import dimensions
-from analysis.compare.year.table import format_downtime
+from analysis.compare.year.table import choose_downtime_format, format_downtime
 from analysis.compare.year.totals import Year
-from analysis.formatting import choose_time_format
 from analysis.render import Block, Column, Paragraph, Section, Table
 from analysis.render.blocks import Bar
 
 
-def describe_causes(years: Sequence[Year]) -> Section:
+def describe_causes(years: Sequence[Year], target: float | None) -> Section:
     """Return a row for each design, with its total and a bar for each cause of any downtime."""
     names = dimensions([year.first for year in years])[1:]
     causes = list(
@@ -23,7 +22,7 @@ def describe_causes(years: Sequence[Year]) -> Section:
     columns += [Column(fill(cause, 12, break_long_words=False), "number") for cause in causes]
 
     # One unit for the whole table, so that the causes can be compared with each other and with the total.
-    write = choose_time_format(year.downtime if year.gaps else year.downtime_high for year in years)
+    write = choose_downtime_format(years, target)
     rows = []
     bars = {}
     for number, year in enumerate(years):

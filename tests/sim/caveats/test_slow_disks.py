@@ -37,6 +37,7 @@ def test_syncs_are_doubted_if_a_real_write_could_be_late(protocol, harmless, har
     assert is_doubted(protocol, slow(harmful), expect=LOOSE, **keys)
     assert not is_doubted(protocol, disk={"fsync": harmless}, expect=LOOSE, **keys)
     assert is_doubted(protocol, disk={"fsync": harmful}, expect=LOOSE, **keys)
+    assert is_doubted(protocol, disk={"fsync": {"n1": harmless, "n2": harmful}}, expect=LOOSE, **keys)
 
 
 @pytest.mark.parametrize("protocol", ["etcd-cluster", CONSUL], ids=["etcd", "consul"])
