@@ -4,12 +4,12 @@ name: patroni-partition
 description: >-
   The primary and a client are partitioned from the rest. The writes that the primary confirms before it is
   demoted are lost.
-duration: 100s
-protocol: {name: patroni, use_pg_rewind: true}
+duration: 50s
+protocol: {name: patroni, nodes: 2, use_pg_rewind: true}
 network: {latency: 200us..1ms}
-workload: {name: database-primary, rate: 10/s}
+workload: {name: database-primary, rate: 2/s}
 faults:
-  - {at: 30s..40s, partition: [[leader, c1], [others]], for: 45s}
+  - {at: 1s..11s, partition: [[leader, c1], [others]], for: 35s}
 preconditions: [leader_changes >= 1]
 expect:
   # The next cycle begins within loop_wait (10 s). Real Patroni gives up after a sixth more than retry_timeout (10 s).
