@@ -63,7 +63,7 @@ def describe_wait(left_s: float, runs: int, slowest: Configuration) -> str:
         cost += ", and is repeated because a later fault has a fixed time"
         remedies.append("a range of times for that fault")
     if scenario.occurs:  # its runs are as long as its faults
-        remedies.append("fewer incidents or designs")
+        remedies += ["fewer incidents", "fewer designs"]
     else:
         remedies.append("a shorter `duration`")
     has_percentile = any(each.percentile for each in scenario.expect)
