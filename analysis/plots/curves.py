@@ -152,7 +152,7 @@ def _draw_result(
         _scale_y(first, panel, points)
 
     for ax, curves in by_axes.items():
-        step_em = min(0.9, _SPREAD_EM / (len(axis.positions) * len(curves))) if is_spread else 0
+        step_em = min(0.7, _SPREAD_EM / (len(axis.positions) * len(curves))) if is_spread else 0
         _draw_panel(ax, curves, panel, axis, styles, step_em)
         if not has_values:
             placeholder(ax, panel.if_empty)
@@ -170,7 +170,7 @@ def _scale_x(ax: Axes, axis: SettingAxis) -> None:
     ax.grid(axis="x", visible=False)
     ends = axis.positions if axis.is_numeric else axis.edges
     ax.update_datalim(np.column_stack([ends, ends]), updatey=False)
-    ax.margins(x=0.1 if axis.is_numeric else 0)
+    ax.margins(x=0.15 if axis.is_numeric else 0)
     ax.autoscale_view()
     # A drift of -50% is more than one of -1%.
     ax.xaxis.set_inverted(axis.is_numeric and axis.positions[-1] <= 0)

@@ -135,7 +135,7 @@ def test_one_tagged_member_is_simulated_whichever_file_it_is_in():
 )
 def test_a_misspelt_flag_of_a_known_program_is_an_error(flag, code, capsys):
     assert lint({"a.yaml": write_controller(flag)}) == code
-    assert ("did you mean --leader-elect" in capsys.readouterr().out) == bool(code)
+    assert ("but it has --leader-elect" in capsys.readouterr().out) == bool(code)
 
 
 @pytest.mark.parametrize(
@@ -233,3 +233,51 @@ OF_REDIS = ["--members=3", "--replicas=2"]
 def test_members_that_cannot_replace_each_other_do_not_pass(harmful, harmless, options):
     assert lint(harmful, *options) == 3
     assert lint(harmless, *options) == 0
+
+
+def test_consul_in_bootstrap_mode_is_a_cluster_of_one():
+    """Three real servers with this setting each elected themselves."""
+    files = {"consul.hcl": "server = true\nbootstrap = true\n"}
+
+    assert lint(files, "--members=1") == 0
+    assert lint(files, "--members=3") == 3
+
+
+@pytest.mark.parametrize(
+    ("text", "code", "finding"),
+    [
+        ('storage "raft" {\nperformance_multipler = 1\n}', 0, "setting-without-effect"),
+        ("server = true\nperformance {\nraft_multipler = 1\n}", 1, "would-not-start"),
+        ("server {\nenabled = true\nraft_multipler = 1\n}", 1, "would-not-start"),
+    ],
+    ids=["vault", "consul", "nomad"],
+)
+def test_a_misspelt_multiplier_is_ignored_or_refused_as_by_the_program(text, code, finding, capsys):
+    assert lint({"a.hcl": text}, "--members=3") == code
+    assert finding in capsys.readouterr().out
+
+
+@pytest.mark.parametrize(
+    ("flag", "code"), [("--leader-elct", 2), ("--leader-elect", 0), ("--leader-id=a", 0)]
+)
+def test_a_misspelt_switch_of_any_program_may_leave_the_election_off(flag, code):
+    timers = "--lease-duration=15s, --renew-deadline=10s, --retry-period=2s"
+
+    assert lint({"a.yaml": write_controller(f"{flag}, {timers}", image="example.com/a:1")}) == code
+
+
+@pytest.mark.parametrize(
+    ("script", "flag"),
+    [
+        ("etcd --unsafe-no-fsync --election-timeout 2000", "unsafe-no-fsync"),
+        ("kube-scheduler --leader-elect=false", "leader-elect=false"),
+        ("consul agent -server -bootstrap", "bootstrap"),
+        ("consul agent -server -bootstrap-expect 3", None),
+    ],
+)
+def test_a_refused_script_gets_no_command_that_would_pass_without_its_flag(script, flag, capsys):
+    assert lint({"start.sh": script}) == 2
+    screen = capsys.readouterr().out
+
+    assert ("`leadersim check" in screen) == (flag is None)
+    assert flag is None or flag in screen

@@ -2,7 +2,7 @@
 
 import difflib
 import re
-from collections.abc import Callable, Hashable, Iterable
+from collections.abc import Callable, Collection, Hashable, Iterable
 from dataclasses import dataclass, field, replace
 from fractions import Fraction
 
@@ -98,6 +98,14 @@ def _parse_endpoint(address: str, default_port: str) -> str:
 def letters(name: str) -> str:
     """Return a name in lower case and without separators."""
     return re.sub("[^a-z]", "", name[:100].lower())
+
+
+def find_meant(written: str, names: Collection[str]) -> str:
+    """Return the name of which `written` is a misspelling, or "" if there is none."""
+    known = {letters(name): name for name in names}
+    close = difflib.get_close_matches(letters(written), known, cutoff=0.9)
+    close += [name for name in known if sorted(name) == sorted(letters(written))]  # swapped
+    return known[close[0]] if close and written not in names else ""
 
 
 @dataclass(kw_only=True)
@@ -260,13 +268,11 @@ class Draft(ConfiguredElection):
 
     def ignore_misspelled(self, entries: Iterable[ConfigEntry], names: Iterable[str]) -> list[ConfigEntry]:
         """Report and return the entries that have almost one of these names."""
-        known = {letters(name): name for name in names}
+        known = list(names)
         found = []
         for entry in entries:
-            close = difflib.get_close_matches(letters(entry.name), known, cutoff=0.9)
-            close += [name for name in known if sorted(name) == sorted(letters(entry.name))]  # swapped
-            if close and entry.name not in known.values():
-                self.ignore(entry, f"the setting is spelled {known[close[0]]}")
+            if name := find_meant(entry.name, known):
+                self.ignore(entry, f"the setting is spelled {name}")
                 found.append(entry)
         return found
 

@@ -9,7 +9,7 @@ from analysis.formatting import format_duration
 from analysis.grouping import group_by
 from leadersim._addons.check.election import FileFinding, FileSetting, Location, Unit
 from leadersim._addons.check.readers.documents import ConfigDocument, ConfigEntry, ConfigNode, printable
-from leadersim._addons.check.readers.draft import Draft, value_of
+from leadersim._addons.check.readers.draft import Draft, find_meant, value_of
 from protocols.products.hashicorp.consul import parameters as lock
 from protocols.products.hashicorp.servers import CONSUL, NOMAD, OLDEST_RELEASES, VAULT
 from sim.trace.wording import join_words
@@ -338,10 +338,26 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
     _refuse_non_voter(draft, *(() if draft.system == "consul" else block))
     if misplaced := _find_last(documents, key):
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
+    _report_misspelled(draft, _list_entries(documents, *block), [key])
     site = _find_last(documents, "region" if draft.system == "nomad" else "datacenter")
     draft.cluster = site and site.node.text
     draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
     return draft
+
+
+def _list_entries(documents: list[ConfigDocument], *block: str) -> list[ConfigEntry]:
+    blocks = [node for document in documents for node in document.root.all(*block)]
+    return [ConfigEntry(name, value) for node in blocks for name, value in node.keys.items()]
+
+
+def _report_misspelled(draft: Draft, entries: list[ConfigEntry], names: list[str]) -> None:
+    """Vault ignores a key that it does not know, whereas Consul and Nomad do not start."""
+    if draft.system == "vault":
+        draft.ignore_misspelled(entries, names)
+        return
+    for entry in entries:
+        if name := find_meant(entry.name, names):
+            draft.refuse("invalid", f"{printable(entry.name)} is spelled {name}", entry.location)
 
 
 def _refuse_non_voter(draft: Draft, *block: str) -> None:
@@ -388,6 +404,7 @@ def _read_vault_on_consul(draft: Draft, document: ConfigDocument, key: str) -> D
         )
         if misplaced := _find_last([document], name):
             draft.ignore(misplaced, f"it is outside the {key} consul block")
+    _report_misspelled(draft, _list_entries([document], key, "consul"), ["session_ttl", "lock_wait_time"])
     for (*_, name), unit in _OF_SERVERS.items():
         draft.optional[name] = FileSetting(name, getattr(usual, name), unit, template)
     draft.settings["raft_multiplier"] = draft.optional["raft_multiplier"]
@@ -485,13 +502,12 @@ def _read_consul_agent(main: ConfigDocument, documents: list[ConfigDocument]) ->
     if protocol and protocol.node.count in (1, 2):  # agent/config/builder.go
         _refuse_old_release(draft, "only Consul before 1.9 accepts this raft_protocol", protocol.location)
     alone = _find_last(documents, "bootstrap")
-    expects_others = expected and (expected.node.count or 0) > 1
-    if alone and value_of(alone, "flag") and expects_others:  # agent/config/builder.go
-        draft.refuse(
-            "invalid",
-            "bootstrap and bootstrap_expect cannot be used together; remove bootstrap",
-            alone.location,
-        )
+    if alone and value_of(alone, "flag"):  # agent/config/builder.go
+        if expected and (expected.node.count or 0) > 1:
+            reason = "bootstrap and bootstrap_expect cannot be used together; remove bootstrap"
+            draft.refuse("invalid", reason, alone.location)
+        else:  # it elects itself, as with `bootstrap_expect = 1`
+            draft.count("members", "servers", 1, alone.location)
     return _read(draft, documents, "performance")
 
 

@@ -13,7 +13,7 @@ from leadersim._addons.check.readers.documents import (
     ConfigNode,
     printable,
 )
-from leadersim._addons.check.readers.draft import Draft, is_variable, letters, value_of
+from leadersim._addons.check.readers.draft import Draft, find_meant, is_variable, letters, value_of
 from leadersim._addons.check.readers.feature_gates import explain_unknown_gate, find_gates, find_gates_in_file
 from leadersim._addons.check.readers.manifests import VARIABLE, Container, Manifests, Resource, mentions
 from leadersim._addons.check.readers.programs import KnownProgram, identify_program, of_image
@@ -183,6 +183,8 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
         reason = "this argument has a typographic dash or quote, so it is no flag; type it again in ASCII"
         draft.refuse("unresolved", reason, word.location)
     _refuse_misspelled_flags(draft, container, program)
+    if not (switch or program.name):
+        _refuse_misspelled_switch(draft, container)
     _read_http2(draft, container)
     if program.checks_holder(container.version):
         draft.settings[_CHECKS_HOLDER.name] = replace(_CHECKS_HOLDER, value=1)
@@ -217,8 +219,17 @@ def _refuse_misspelled_flags(draft: Draft, container: Container, program: KnownP
             each for each in known if each.count("-") == name.count("-") or letters(each) == letters(name)
         ]
         if name not in known and (close := get_close_matches(name, alike, cutoff=0.85)):
-            reason = f"{program.name} has no flag {printable(entry.name)}; did you mean {known[close[0]]}?"
+            reason = f"{program.name} has no flag {printable(entry.name)}, but it has {known[close[0]]}"
             draft.refuse("invalid", reason, entry.location)
+
+
+def _refuse_misspelled_switch(draft: Draft, container: Container) -> None:
+    for entry in container.flags:
+        if flag := find_meant(entry.name, ["--leader-elect", "--enable-leader-election"]):
+            reason = (
+                f"no flag turns the election on, and {printable(entry.name)} looks like a misspelt {flag}"
+            )
+            draft.refuse("unresolved", reason, entry.location)
 
 
 def _read_http2(draft: Draft, container: Container) -> None:

@@ -25,6 +25,12 @@ _PROGRAMS = {
 """How a script names each system. One that uses another as its store comes before it."""
 _SETTING = re.compile(r"""(?<![\w-])-*([a-z][\w-]*)(?=(?: *= *| +)["']?([^\s"'\\]+))""", re.IGNORECASE)
 _PREFIX = re.compile("^(etcd_|zoo_|leader-elect-)", re.IGNORECASE)
+_BEYOND_VALUES = re.compile(
+    r"""(unsafe.no.fsync|force.new.cluster|(?<!\S)--?bootstrap)(?![\w.-]|=false)"""
+    r"""|(leader.elect(ion)?|forceSync)=["']?(false|no)\b""",
+    re.IGNORECASE,
+)
+"""The settings that keep a file from passing, and that `--set` cannot state."""
 
 
 def find_system(script: str) -> str:
@@ -35,6 +41,8 @@ def find_system(script: str) -> str:
 
 def suggest_command(script: str, draft: Draft) -> str:
     """Return advice with a command for the system of an empty draft, without a final full stop."""
+    if found := _BEYOND_VALUES.search(_remove_comments(script)):
+        return f"this one seems to set {found[0]}, which would keep a file from passing; remove that first"
     entries = list(_list_entries(script))
     values = _count_members(entries) | find_values(draft, entries)
     named = {letters(entry.name) for entry in entries}
