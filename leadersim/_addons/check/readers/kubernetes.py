@@ -183,8 +183,7 @@ def _read_container(workload: Resource, container: Container) -> Draft | None:
         reason = "this argument has a typographic dash or quote, so it is no flag; type it again in ASCII"
         draft.refuse("unresolved", reason, word.location)
     _refuse_misspelled_flags(draft, container, program)
-    if not (switch or program.name):
-        _refuse_misspelled_switch(draft, container)
+    _refuse_misspelled_switch(draft, [] if switch or program.name else container.flags)
     _read_http2(draft, container)
     if program.checks_holder(container.version):
         draft.settings[_CHECKS_HOLDER.name] = replace(_CHECKS_HOLDER, value=1)
@@ -223,8 +222,8 @@ def _refuse_misspelled_flags(draft: Draft, container: Container, program: KnownP
             draft.refuse("invalid", reason, entry.location)
 
 
-def _refuse_misspelled_switch(draft: Draft, container: Container) -> None:
-    for entry in container.flags:
+def _refuse_misspelled_switch(draft: Draft, flags: list[ConfigEntry]) -> None:
+    for entry in flags:
         if flag := find_meant(entry.name, ["--leader-elect", "--enable-leader-election"]):
             reason = (
                 f"no flag turns the election on, and {printable(entry.name)} looks like a misspelt {flag}"

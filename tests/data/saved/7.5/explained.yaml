@@ -1,0 +1,14 @@
+name: regions
+schema: 3
+description: A lock whose server is near one contender, as a user would write it.
+duration: 12s
+protocol: {name: 'stubborn:SPEC', nodes: 2, ttl: 3s}
+network:
+  regions:
+    place: {n1: east, n2: west, s1: east}
+    matrix:
+      east: {west: 70ms}
+faults:
+- {at: 3s..5s, isolate: leader, for: 7s, stream: 1}
+seed: 1
+warm_up: auto
