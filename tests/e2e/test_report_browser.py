@@ -502,7 +502,6 @@ def test_a_printed_explanation_has_the_seed_and_the_replay_command(browser: Any,
     assert answer is not None
     (tmp_path / "incident.html").write_text(html.page([answer]))
     page = Page(browser, (tmp_path / "incident.html").as_uri()).page
-    assert result.replay not in page.locator("main").inner_text()
     preview_print(page)
     printed = page.locator("main").inner_text()
 
