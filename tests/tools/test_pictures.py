@@ -23,7 +23,8 @@ def test_the_plot_of_the_year_has_the_designs_of_its_guide() -> None:
     labels = re.findall(r">([^<>]+)</text>", (FOLDER / "year.svg").read_text("utf-8"))
 
     assert len(designs) == 6
-    assert {word for design in designs for word in design} | {"target: 99.95%, or 263min"} <= set(labels)
+    assert {word for design in designs for word in design} | {"target 99.95%"} <= set(labels)
+    assert "The target allows 263min of downtime." in labels
 
 
 def test_no_picture_takes_a_colour_from_a_css_variable() -> None:
