@@ -18,6 +18,8 @@ UNBOUNDED = {
     ("consul-lock", "later-agents"),
     # The servers behind the lock do not advance their timers, and an election can cost the lease.
     ("etcd", "early-campaign"),
+    # Nothing limits how many confirmed writes a busy master has yet to send. Its warning advises WAIT.
+    ("redis-sentinel", "replication-lag"),
 }
 
 

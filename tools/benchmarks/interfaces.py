@@ -68,16 +68,16 @@ def _command(line: str, baselines: tuple[float, float], exit_code: int = 0) -> I
 _ONE_RUN = _command("run x.yaml --seed 1", (1, 1))
 INTERFACES = (
     _ONE_RUN,
-    _command("run x.yaml --jobs 1", (30, 9)),
+    _command("run x.yaml --jobs 1", (30, 30)),
     _command("run x.yaml --seed 1 -o x.md", (1, 1)),
     _command("run x.yaml --seed 1 -o x.html", (1.65, 1.96)),
     _command("run x.yaml --seeds 5 -o saved --jobs 1", (5, 5)),
     _command("run x.yaml --seeds 5 -o other --set timeout=200ms --jobs 1", (5, 5)),
     _command("report saved -o x.html", (1, 1.96)),
     _command("report saved other --require 'downtime <= +5%'", (0, 0), exit_code=3),  # five seeds are too few
-    _command(f"run x.yaml {_AS_INCIDENT} --require 'availability >= 99%' --jobs 1", (20, 20)),
+    _command(f"run x.yaml {_AS_INCIDENT} --require 'availability >= 99%' --jobs 1", (31, 31)),
     _command("compare x.yaml --protocol raft,lease --seeds 5 --jobs 1", (20.3, 11.8)),
-    _command("explain x.yaml --jobs 1", (109, 111)),
+    _command("explain x.yaml --jobs 1", (109, 131)),
     _command("fuzz raft x.yaml --cases 100 --jobs 1", (30, 4.7)),
     Interface("Python: tables, plot and card", _PYTHON, (1.65, 1.96)),
     Interface("pytest, 5 seeds", "import pytest; exit(pytest.main(['-q', 'test_x.py']))", (5, 5)),
