@@ -20,6 +20,8 @@ UNBOUNDED = {
     ("etcd", "early-campaign"),
     # Nothing limits how many confirmed writes a busy master has yet to send. Its warning advises WAIT.
     ("redis-sentinel", "replication-lag"),
+    # The simulated PostgreSQL has no disk, so a slow one tests nothing.
+    ("patroni", "postgres-disk"),
 }
 
 
