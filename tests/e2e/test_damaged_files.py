@@ -62,7 +62,7 @@ Case = tuple[str, list[bytes], Callable[[Path, Random], Iterator[list[str]]]]
 
 def _scenarios(file: Path, random: Random) -> Iterator[list[str]]:
     yield ["run", str(file), "--dry-run"]
-    yield ["run", str(file), "--json"]
+    yield ["run", str(file), "--json", "--seeds", "2", "--jobs", "1"]
 
 
 def _results(file: Path, random: Random) -> Iterator[list[str]]:
@@ -169,7 +169,8 @@ def test_damaged_files_crash_no_command(folder: Path, monkeypatch: pytest.Monkey
         "/usr/share",
         "/dev/null",
         "/proc/self",
-    )  # its own memory
+        "/proc/stat",
+    )  # its own memory, and what psutil reads when it is imported
     allowed = [os.path.realpath(each) for each in own]
     weights, cases = zip(*_cases(folder), strict=True)
     first = int(os.environ.get("FIRST", "0"))
