@@ -12,11 +12,13 @@ from math import sqrt
 from pathlib import Path
 from statistics import fmean, variance
 from typing import Any, NamedTuple
+from unittest.mock import patch
 
 from numpy import quantile
 
 from leadersim._run.loading import from_dict
 from protocols.api import MS
+from protocols.products.etcd.raft import EtcdRaft
 from sim.run import simulate
 from sim.trace.records import BecameLeader, FaultStarted, LostLeadership, Paused, Resumed
 from validation.conformance.combinations import Combination, Library
@@ -80,7 +82,9 @@ def outcomes(combination: Combination, seeds: Iterable[int], real: bool = False)
     """Run the model, or the real library, once for each seed."""
     scenario = from_dict(combination.scenario(real))
     for seed in seeds:
-        run = simulate(scenario, seed, "off")
+        # It is etcd's server that skips ticks after a restart, and the library runs without that server.
+        with patch.object(EtcdRaft, "advance_ticks"):
+            run = simulate(scenario, seed, "off")
         yield measure(run.records, scenario.duration_ns, combination.disturbance.blocks)
 
 
