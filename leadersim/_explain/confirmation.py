@@ -6,7 +6,7 @@ save downtime by more than chance explains. Either way, it must still help if th
 
 from collections.abc import Collection, Iterable, Iterator, Sequence
 from dataclasses import replace
-from functools import partial
+from functools import cached_property, partial
 from itertools import count, islice
 from math import inf
 from operator import call
@@ -31,7 +31,7 @@ from leadersim._explain.trials import (
     measure,
 )
 from leadersim._run.loading import from_dict
-from leadersim._run.trials import median_failover_s
+from leadersim._run.trials import count_failover_runs, median_failover_s
 from leadersim._sweep.pools import Pool
 from sim.kernel.run_limits import work_s
 
@@ -72,6 +72,10 @@ class Confirmation:
         self.end_s = work_s() + budget_s
         self.is_about_limit = not (self._signature.is_outage or self._signature.is_about_safety)
 
+    @cached_property
+    def _failover_s(self) -> float | None:
+        return median_failover_s(self._scenario)
+
     def _vary(self, case: Case, seeds: Iterable[int]) -> Iterator[Case]:
         return (with_seed(case, seed, self._case["seed"], self._diagnosis.shift_ns) for seed in seeds)
 
@@ -111,9 +115,11 @@ class Confirmation:
         if trial.verdict in CONFIRMED and factor > 1:
             trial = self._stretch(trial, factor)
         if trial.verdict in CONFIRMED and change.delays_failover:
-            before_s = median_failover_s(self._scenario)
+            before_s = self._failover_s
             after_s = median_failover_s(from_dict(changed(self._case, *change.settings)))
-            trial = replace(trial, failover_s=(before_s, after_s) if before_s and after_s else None)
+            if before_s and after_s:
+                runs = count_failover_runs(self._scenario)
+                trial = replace(trial, failover_s=(before_s, after_s), failover_runs=runs)
         return trial
 
     def is_futile(self, change: Mitigation) -> bool:

@@ -70,6 +70,7 @@ class Trial:
         saved: By how much it reduced the mean harm with these further seeds, if they were compared.
         stretch: For a stopgap, how many times as long the faults must be for it to stop helping, at most.
         failover_s: The median failover time after a machine failure, without and with a longer timeout.
+        failover_runs: The number of runs behind each of those medians.
     """
 
     change: Mitigation
@@ -79,6 +80,7 @@ class Trial:
     saved: float | None = None
     stretch: int | None = None
     failover_s: tuple[float, float] | None = None
+    failover_runs: int = 0
 
     @property
     def objection(self) -> str:

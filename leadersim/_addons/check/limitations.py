@@ -26,8 +26,8 @@ _METRICS = {
     "lost_write_period": "lost_write_period",
 }
 """The metric of a run that a group of figures is about. All other groups are about downtime."""
-_OF_THE_FILES = ("other-dcs", "dropped-settings", "blocking-scripts")
-"""The limitations by which something else was simulated than the user's files say."""
+_OF_THE_FILES = ("other-dcs", "blocking-scripts")
+"""The limitations by which another failover was simulated than the user's files describe."""
 
 
 def report_deviation(deployment: Deployment, met: MetLimitation) -> FileFinding:

@@ -26,7 +26,7 @@ def lint(deployment: Deployment) -> list[FileFinding]:
     rules = [_voters, _not_simulated, _of_the_product]
     if deployment.is_simulated:
         rules = [_voters, _of_the_product, _release_on_cancel]
-    rules += [_coordinator, _leaving, _pre_vote, _session]
+    rules += [_standby, _coordinator, _leaving, _pre_vote, _session]
     return [finding for rule in rules for finding in rule(deployment)]
 
 
@@ -52,8 +52,16 @@ def _not_simulated(deployment: Deployment) -> Iterator[FileFinding]:
         yield deployment.finding("not-simulated", reason=deployment.skip_reason)
 
 
+def _standby(deployment: Deployment) -> Iterator[FileFinding]:
+    """Warn of a single process that nobody replaces. That may be intended, as in a test environment."""
+    system = deployment.system
+    if deployment.election.members == 1:
+        enough = "two" if system.quorum is None else "three"
+        yield deployment.finding("no-standby", member=system.member_noun, enough=enough)
+
+
 def _voters(deployment: Deployment) -> Iterator[FileFinding]:
-    """Report numbers of voters that are surely a mistake. One server is not, as in a test environment."""
+    """Report numbers of voters that are surely a mistake."""
     size = deployment.election.sizes["members"]
     count = size.value
     system = replace(deployment.system, members=count)

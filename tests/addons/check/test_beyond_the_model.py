@@ -15,6 +15,7 @@ from tests.addons.hosted.patroni.support import needs_patroni
 ETCD = "name: a\ninitial-cluster: a=http://a:2380,b=http://b:2380,c=http://c:2380\n"
 ZOO = "tickTime=2000\ninitLimit=10\nsyncLimit=5\n" + "".join(f"server.{n}=z{n}:2888:3888\n" for n in "123")
 SENTINEL = "sentinel monitor m 10.0.0.1 6379 2\n"
+CONSUL_SERVER = "server = true\nbootstrap_expect = 3\n"
 PATRONI = """
 scope: a
 name: {name}
@@ -65,6 +66,21 @@ def write_member(name, store="etcd3", archive="off", tag="false"):
             {"sentinel.conf": SENTINEL, "redis.conf": "repl-timeout 5\n"},
             ["--members=3", "--replicas=2"],
             "replication-timeouts",
+        ),
+        ({"consul.hcl": CONSUL_SERVER + 'bind_addr = "127.0.0.1"'}, [], "loopback"),
+        ({"zoo.cfg": ZOO.replace("z1", "localhost")}, [], "loopback"),
+        ({"etcd.yml": ETCD.replace("//a", "//[::1]")}, [], "loopback"),
+        ({"v.hcl": 'storage "raft" {}\ncluster_addr = "http://127.0.0.1:8201"'}, ["--members=3"], "loopback"),
+        ({"s.conf": SENTINEL + "bind 127.0.0.1"}, ["--members=3", "--replicas=2"], "loopback"),
+        ({"s.conf": SENTINEL.replace("10.0", "127.0")}, ["--members=3", "--replicas=2"], "loopback"),
+        pytest.param(
+            write_member("localhost"), ["--members=3", "--set=servers=3"], "loopback", marks=needs_patroni
+        ),
+        pytest.param(
+            {"a.yml": write_member("a")["a.yml"].replace("archive_mode", "fsync")},
+            ["--members=3", "--set=servers=3"],
+            "dropped-settings",
+            marks=needs_patroni,
         ),
         ({"a.yaml": write_controller("", replicas=1)}, ["--require=failover_time.p50 < 30s"], "no-standby"),
         pytest.param(
@@ -281,3 +297,40 @@ def test_a_refused_script_gets_no_command_that_would_pass_without_its_flag(scrip
 
     assert ("`leadersim check" in screen) == (flag is None)
     assert flag is None or flag in screen
+
+
+@pytest.mark.parametrize(
+    ("files", "options"),
+    [
+        ({"a.yaml": write_controller("", replicas=1)}, {}),
+        ({"etcd.yml": "name: a\ninitial-cluster: a=http://localhost:2380"}, {}),
+        (
+            {
+                "zoo.cfg": ZOO.replace("z2:2888:3888", "z2:1:2:observer").replace(
+                    "z3:2888:3888", "z3:1:2:observer"
+                )
+            },
+            {},
+        ),
+        ({"consul.hcl": 'server = true\nbootstrap_expect = 1\nbind_addr = "127.0.0.1"'}, {}),
+        ({"s.conf": SENTINEL.replace("6379 2", "6379 1")}, {"members": 1, "replicas": 2}),
+    ],
+)
+def test_one_member_is_a_warning_without_any_requirement(files, options):
+    result = leadersim.check(write(files), detail="findings", **options)
+
+    assert (result.status, [each.code for each in result.findings]) == ("pass", ["no-standby"])
+
+
+def test_a_test_cluster_on_one_computer_may_use_loopback():
+    files = {f"{n}.hcl": CONSUL_SERVER + f'node_name = "{n}"\nbind_addr = "127.0.0.{n}"\n' for n in "123"}
+
+    assert lint(files) == 0
+    assert lint({"1.hcl": files["1.hcl"], "2.hcl": files["2.hcl"]}) == 3
+
+
+@pytest.mark.parametrize("storage", ["file", "dynamodb"])
+def test_loopback_is_not_reported_for_a_vault_that_is_not_checked(storage):
+    files = write({"v.hcl": f'storage "{storage}" {{}}\ncluster_addr = "http://127.0.0.1:8201"'})
+
+    assert len(leadersim.check(files, detail="findings").findings) == 1

@@ -52,7 +52,12 @@ MEMBERS: dict[str, tuple[Files, str, int, list[str]]] = {
     ),
     "fewer than Consul expects": (CONSUL, "members=2", 3, ["too-few-voters"]),
     "more than Consul expects": (CONSUL, "members=5", 5, []),
-    "each may elect itself": ({"a.hcl": "bootstrap_expect = 1"}, "members=3", 1, ["option-overridden"]),
+    "each may elect itself": (
+        {"a.hcl": "bootstrap_expect = 1"},
+        "members=3",
+        1,
+        ["option-overridden", "no-standby"],
+    ),
     "servers expect different numbers": (
         CONSUL | {"b.hcl": "server = true\nbootstrap_expect = 5"},
         "members=5",
@@ -67,7 +72,7 @@ MEMBERS: dict[str, tuple[Files, str, int, list[str]]] = {
         3,
         ["leaves-below-min-quorum"],
     ),
-    "a standalone ZooKeeper": ({"zoo.cfg": ZOO}, "members=3", 1, ["option-overridden"]),
+    "a standalone ZooKeeper": ({"zoo.cfg": ZOO}, "members=3", 1, ["option-overridden", "no-standby"]),
     "localhost": (etcd("localhost", "localhost", "localhost"), "", 3, []),
     "two servers": ({"a.yml": PATRONI}, "members=2 servers=2", 2, ["two-voters"]),
     "one server": ({"a.yml": PATRONI}, "members=2 servers=1", 2, ["single-server"]),
@@ -77,7 +82,7 @@ MEMBERS: dict[str, tuple[Files, str, int, list[str]]] = {
         2,
         ["single-server-with-failsafe"],
     ),
-    "one server, no standby": ({"a.yml": PATRONI}, "members=1 servers=1", 1, []),
+    "one server, no standby": ({"a.yml": PATRONI}, "members=1 servers=1", 1, ["no-standby"]),
     "the only standby is barred": (BARRED, "members=2 servers=3", 2, ["no-candidate"]),
     "one of two standbys is barred": (BARRED, "members=3 servers=3", 3, []),
 }

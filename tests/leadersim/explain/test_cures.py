@@ -80,7 +80,7 @@ def test_a_store_that_only_timing_has_spared_is_advised_to_fence():
     explanation = leadersim.explain(SPARED)
 
     assert explanation.mitigations[0] == "workload.fenced=true"
-    assert "only timing spared" in " ".join(str(explanation).split())
+    assert "could have written late" in " ".join(str(explanation).split())
 
 
 def test_no_quicker_failover_is_advised_while_a_late_write_is_in_doubt():

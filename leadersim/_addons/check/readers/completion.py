@@ -8,6 +8,7 @@ from leadersim._addons.check.readers.draft import NO_MACHINE, Draft
 from leadersim._addons.check.readers.identities import (
     compare_identities,
     list_templates,
+    report_loopback,
     report_shared_by_replicas,
 )
 from leadersim._addons.check.statements import Statement
@@ -105,6 +106,7 @@ def complete(members: list[Draft], options: Options) -> ConfiguredElection:
         is_ready = member.has_all_settings or member.verifies_early
         if member.verify and not member.refusals and is_ready:
             member.verify(member)
+    report_loopback(members)
     draft = _choose_representative(members)
     first = members[0]
     obstacles = _choose_refusal(draft) or _ask_for_missing(members)

@@ -37,7 +37,8 @@ _FLAGS = dict.fromkeys(("true", "t", "1", "yes", "on"), 1) | dict.fromkeys(
 _VARIABLE = re.compile(r"[$%{<@`]|__")
 _CAPITALS = re.compile("[A-Z_]{4,}")
 _ANY_INTERFACE = re.compile(r"(|\*|0\.0\.0\.0|\[?::\]?)(:\w+)?")
-NO_MACHINE = re.compile(r"|localhost|127\..*|::1?|0\.0\.0\.0")
+LOOPBACK = re.compile(r"localhost|127\.[\d.]+|::1")
+NO_MACHINE = re.compile(rf"|{LOOPBACK.pattern}|::|0\.0\.0\.0")
 """The hosts that name no particular machine, as in a test on one computer."""
 _HOST = re.compile(r"\[?((?<=\[)[0-9a-f:]+(?=\])|[a-z0-9][a-z0-9_.-]*)(?:[]:/]|$)")
 _EXPECTED = {
@@ -116,6 +117,7 @@ class Draft(ConfiguredElection):
         document: The document that it is read from.
         cluster: Drafts of one system with the same value are the members of one election.
         voters: The name and the host of each voter that it lists.
+        monitored: For a sentinel, the host of its master.
         identities: The names and IDs that must differ between members, by setting. An unwritten one is empty.
         advertised: The addresses at which the other members reach it, each as `host:port`.
         listeners: The addresses on which it listens, by name. Members may share these, as with 0.0.0.0,
@@ -135,6 +137,7 @@ class Draft(ConfiguredElection):
     document: ConfigDocument
     cluster: Hashable = None
     voters: list[tuple[str, str]] = field(default_factory=list)
+    monitored: str = ""
     identities: dict[str, ConfigNode] = field(default_factory=dict)
     advertised: list[ConfigEntry] = field(default_factory=list)
     listeners: dict[str, ConfigNode] = field(default_factory=dict)

@@ -165,6 +165,10 @@ def _compare_members(drafts: list[Draft]) -> None:
         notice = "Several members have the tag nofailover or nosync, but only one such member is simulated."
         draft.report_beyond_model("member-tags", notice, draft.location)
     for draft, config in zip(drafts, configs, strict=True):
+        if "dropped_settings" in config:
+            names = ", ".join(name.removeprefix("bootstrap.dcs.") for name in config["dropped_settings"])
+            notice = f"These settings are not simulated, and could change a failover or lose writes: {names}."
+            draft.report_beyond_model("dropped-settings", notice, draft.location)
         draft.config = json.dumps(config | shared, sort_keys=True)
         usual = _merge_parameters(configs[0])
         for section, parameters in _merge_parameters(config).items():
