@@ -8,6 +8,7 @@ from leadersim._run.trials import median_failover_s
 LEASE = {
     "schema": 3,
     "duration": "30s",
+    "warm_up": "auto",
     "protocol": {"name": "lease", "nodes": 2, "timeout": "3s"},
     "network": {"latency": "1ms..5ms"},
     "workload": {"name": "external-store", "rate": "3/s"},
