@@ -12,7 +12,7 @@ from math import inf
 from operator import call
 from statistics import fmean
 
-from analysis.confidence import is_positive
+from analysis.confidence import Estimate, is_positive
 from analysis.verdict.doubts import DOUBTS
 from leadersim._cases.editing import Case
 from leadersim._explain.ablation import Diagnosis, count_confirming_runs, with_seed
@@ -31,7 +31,7 @@ from leadersim._explain.trials import (
     measure,
 )
 from leadersim._run.loading import from_dict
-from leadersim._run.trials import count_failover_runs, median_failover_s
+from leadersim._run.trials import estimate_failover_s
 from leadersim._sweep.pools import Pool
 from sim.kernel.run_limits import work_s
 
@@ -73,8 +73,8 @@ class Confirmation:
         self.is_about_limit = not (self._signature.is_outage or self._signature.is_about_safety)
 
     @cached_property
-    def _failover_s(self) -> float | None:
-        return median_failover_s(self._scenario)
+    def _failover_s(self) -> Estimate | None:
+        return estimate_failover_s(self._scenario)
 
     def _vary(self, case: Case, seeds: Iterable[int]) -> Iterator[Case]:
         return (with_seed(case, seed, self._case["seed"], self._diagnosis.shift_ns) for seed in seeds)
@@ -99,7 +99,8 @@ class Confirmation:
             (case,) = self._vary(cut.apply(changed(self._case, *trial.change.settings)), [seed])
             runs.append(partial(measure, self._signature, {*tolerated, *trial.change.excused}, case))
         outcomes = self._pool.map(call, runs)
-        return [replace(each, table=[*each.table, new]) for each, new in zip(trials, outcomes, strict=True)]
+        pairs = zip(trials, outcomes, strict=True)
+        return [replace(each, table=[*each.table, new], is_cut=bool(cut.duration_ns)) for each, new in pairs]
 
     def confirm(self, trial: Trial, present: Trial, is_owed: bool) -> Trial:
         """Return a trial with the verdict of further runs. If they are `is_owed`, they exceed the budget."""
@@ -116,10 +117,8 @@ class Confirmation:
             trial = self._stretch(trial, factor)
         if trial.verdict in CONFIRMED and change.delays_failover:
             before_s = self._failover_s
-            after_s = median_failover_s(from_dict(changed(self._case, *change.settings)))
-            if before_s and after_s:
-                runs = count_failover_runs(self._scenario)
-                trial = replace(trial, failover_s=(before_s, after_s), failover_runs=runs)
+            after_s = estimate_failover_s(from_dict(changed(self._case, *change.settings)))
+            trial = replace(trial, failover_s=(before_s, after_s) if before_s and after_s else None)
         return trial
 
     def is_futile(self, change: Mitigation) -> bool:

@@ -7,6 +7,7 @@ from math import inf
 from statistics import fmean
 from typing import NamedTuple
 
+from analysis.confidence import Estimate
 from analysis.render import Severity
 from analysis.render.downtime import NOTABLE
 from analysis.results.result import Result
@@ -70,7 +71,7 @@ class Trial:
         saved: By how much it reduced the mean harm with these further seeds, if they were compared.
         stretch: For a stopgap, how many times as long the faults must be for it to stop helping, at most.
         failover_s: The median failover time after a machine failure, without and with a longer timeout.
-        failover_runs: The number of runs behind each of those medians.
+        is_cut: Whether the runs of the table cover only the incident, and not the whole scenario.
     """
 
     change: Mitigation
@@ -79,8 +80,8 @@ class Trial:
     verdict: Efficacy = Efficacy.NO_HELP
     saved: float | None = None
     stretch: int | None = None
-    failover_s: tuple[float, float] | None = None
-    failover_runs: int = 0
+    failover_s: tuple[Estimate, Estimate] | None = None
+    is_cut: bool = False
 
     @property
     def objection(self) -> str:

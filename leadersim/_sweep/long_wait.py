@@ -53,7 +53,7 @@ def _watch(collector: Collector, say: Callable[[str], None], finished: Event) ->
 def describe_wait(left_s: float, runs: int, slowest: Configuration) -> str:
     """Return how long some runs will take and why, given the configuration with the largest share."""
     scenario = slowest.scenario
-    cost = f"A run of {scenario.name} simulates {write_duration(scenario.duration_ns)}"
+    cost = f"A run of the scenario {scenario.name} simulates {write_duration(scenario.duration_ns)}"
     remedies = []
     interval_ns = getattr(scenario.workload.parameters, "rate", None) if scenario.workload else None
     if isinstance(interval_ns, int) and 0 < _BUSY_PER_SECOND * interval_ns <= SECOND:

@@ -16,6 +16,7 @@ ETCD = "name: a\ninitial-cluster: a=http://a:2380,b=http://b:2380,c=http://c:238
 ZOO = "tickTime=2000\ninitLimit=10\nsyncLimit=5\n" + "".join(f"server.{n}=z{n}:2888:3888\n" for n in "123")
 SENTINEL = "sentinel monitor m 10.0.0.1 6379 2\n"
 CONSUL_SERVER = "server = true\nbootstrap_expect = 3\n"
+LISTENER = 'listener "tcp" {\naddress = "%s:8200"\n}\n'
 PATRONI = """
 scope: a
 name: {name}
@@ -68,7 +69,21 @@ def write_member(name, store="etcd3", archive="off", tag="false"):
             "replication-timeouts",
         ),
         ({"consul.hcl": CONSUL_SERVER + 'bind_addr = "127.0.0.1"'}, [], "loopback"),
+        ({"consul.hcl": CONSUL_SERVER + 'bind_addr = "::1"\nadvertise_addr = "a"'}, [], "loopback"),
         ({"zoo.cfg": ZOO.replace("z1", "localhost")}, [], "loopback"),
+        ({"etcd.yml": ETCD + "listen-peer-urls: http://127.0.0.1:2380"}, [], "loopback"),
+        ({"v.hcl": 'storage "raft" {}\n' + LISTENER % "127.0.0.1"}, ["--members=3"], "loopback"),
+        (
+            {"s.conf": SENTINEL, "redis.conf": "appendonly no\nbind 127.0.0.1 -::1"},
+            ["--members=3", "--replicas=2"],
+            "loopback",
+        ),
+        ({"consul.hcl": "server = true\nbootstrap = true"}, ["--members=3"], "self-election"),
+        (
+            {"nomad.hcl": "server {\nenabled = true\nbootstrap_expect = 1\n}"},
+            ["--members=3"],
+            "self-election",
+        ),
         ({"etcd.yml": ETCD.replace("//a", "//[::1]")}, [], "loopback"),
         ({"v.hcl": 'storage "raft" {}\ncluster_addr = "http://127.0.0.1:8201"'}, ["--members=3"], "loopback"),
         ({"s.conf": SENTINEL + "bind 127.0.0.1"}, ["--members=3", "--replicas=2"], "loopback"),
@@ -264,9 +279,11 @@ def test_consul_in_bootstrap_mode_is_a_cluster_of_one():
     [
         ('storage "raft" {\nperformance_multipler = 1\n}', 0, "setting-without-effect"),
         ("server = true\nperformance {\nraft_multipler = 1\n}", 1, "would-not-start"),
+        ("server = true\nraft_multiplier = 1", 1, "would-not-start"),
+        ("server = true\nleave_on_terminat = true", 1, "would-not-start"),
+        ("raft_multiplier = 1\nserver {\nenabled = true\n}", 1, "would-not-start"),
         ("server {\nenabled = true\nraft_multipler = 1\n}", 1, "would-not-start"),
     ],
-    ids=["vault", "consul", "nomad"],
 )
 def test_a_misspelt_multiplier_is_ignored_or_refused_as_by_the_program(text, code, finding, capsys):
     assert lint({"a.hcl": text}, "--members=3") == code
@@ -288,6 +305,11 @@ def test_a_misspelt_switch_of_any_program_may_leave_the_election_off(flag, code)
         ("etcd --unsafe-no-fsync --election-timeout 2000", "unsafe-no-fsync"),
         ("kube-scheduler --leader-elect=false", "leader-elect=false"),
         ("consul agent -server -bootstrap", "bootstrap"),
+        ("consul agent -dev", "-dev"),
+        ("consul agent -server -bind=127.0.0.1", "-bind=127.0.0.1"),
+        ("etcd --initial-advertise-peer-urls=http://localhost:2380", "peer-urls"),
+        ("etcd --election-timout 1000", "election-timout"),
+        ("etcd --election-timeout 1000 --listen-client-urls http://localhost:2379", None),
         ("consul agent -server -bootstrap-expect 3", None),
     ],
 )
@@ -334,3 +356,25 @@ def test_loopback_is_not_reported_for_a_vault_that_is_not_checked(storage):
     files = write({"v.hcl": f'storage "{storage}" {{}}\ncluster_addr = "http://127.0.0.1:8201"'})
 
     assert len(leadersim.check(files, detail="findings").findings) == 1
+
+
+@pytest.mark.parametrize(
+    "files",
+    [
+        {"v.hcl": 'storage "raft" {}\n' + LISTENER % "127.0.0.1" + LISTENER % "10.0.0.1"},
+        {"c.hcl": CONSUL_SERVER + 'bind_addr = "0.0.0.0"\nclient_addr = "127.0.0.1"'},
+        {"etcd.yml": ETCD + "listen-peer-urls: http://127.0.0.1:2380,http://0.0.0.0:2381"},
+    ],
+)
+def test_loopback_beside_an_address_that_others_can_reach_is_harmless(files):
+    assert lint(files, "--members=3") == 0
+
+
+@pytest.mark.parametrize("setting", ["bootstrap = true", "bootstrap_expect = 1"])
+def test_several_servers_that_elect_themselves_never_pass(setting):
+    files = {f"{name}.hcl": f'server = true\nnode_name = "{name}"\n{setting}\n' for name in "abc"}
+    joining = {"a.hcl": files["a.hcl"] + 'retry_join = ["a", "b", "c"]'}
+
+    assert lint(files) == 2
+    assert lint(files, "--members=3", "--set=accept=self-election") == 1
+    assert lint(joining) == 2

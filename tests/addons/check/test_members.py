@@ -55,8 +55,8 @@ MEMBERS: dict[str, tuple[Files, str, int, list[str]]] = {
     "each may elect itself": (
         {"a.hcl": "bootstrap_expect = 1"},
         "members=3",
-        1,
-        ["option-overridden", "no-standby"],
+        3,
+        ["setting-beyond-model"],
     ),
     "servers expect different numbers": (
         CONSUL | {"b.hcl": "server = true\nbootstrap_expect = 5"},

@@ -183,4 +183,4 @@ def test_a_misspelt_setting_of_a_database_is_reported(tmp_path, files, is_misspe
 
     checked = leadersim.check([tmp_path / name for name in files], members=3, detail="findings")
 
-    assert ("the setting is spelled" in " ".join(str(checked).split())) is is_misspelt
+    assert ("should be spelled" in " ".join(str(checked).split())) is is_misspelt

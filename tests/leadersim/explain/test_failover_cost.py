@@ -1,9 +1,10 @@
-"""The failover time that `explain` gives as the cost of a longer timeout."""
+"""The costs that `explain` gives for a longer timeout."""
 
 import pytest
 
+import leadersim
 from leadersim._run.loading import from_dict, load
-from leadersim._run.trials import median_failover_s
+from leadersim._run.trials import estimate_failover_s
 
 LEASE = {
     "schema": 3,
@@ -11,18 +12,26 @@ LEASE = {
     "warm_up": "auto",
     "protocol": {"name": "lease", "nodes": 2, "timeout": "3s"},
     "network": {"latency": "1ms..5ms"},
-    "workload": {"name": "external-store", "rate": "3/s"},
 }
 
 
 @pytest.mark.slow
-@pytest.mark.parametrize("ttl_s", [3, 9, 24])
-def test_the_median_is_that_of_a_lease_that_expires(ttl_s):
-    scenario = load(from_dict(LEASE), [f"protocol.ttl={ttl_s}s"])
-    renewal_s = scenario.protocol.parameters.renew_interval / 1e9
-    poll_s = scenario.protocol.parameters.poll_interval / 1e9
+def test_the_limits_of_the_failover_time_mostly_hold_the_median_of_a_lease_that_expires():
+    held = 0
+    for ttl_s in range(3, 33, 3):
+        median = estimate_failover_s(load(from_dict(LEASE), [f"protocol.ttl={ttl_s}s"]))
+        # The machine fails evenly between two renewals, and the standby polls ten times as often.
+        renewal_s = ttl_s / 3
+        held += median.low < ttl_s - renewal_s / 2 + renewal_s / 20 < median.high
+        assert median.high - median.low < 2 * renewal_s / 3
 
-    # The machine fails evenly between two renewals. The median of 30 such runs has a standard deviation of 9%
-    # of a renewal interval.
-    expected_s = ttl_s - renewal_s / 2 + poll_s / 2
-    assert median_failover_s(scenario) == pytest.approx(expected_s, abs=2 * 0.09 * renewal_s)
+    assert held >= 8  # limits of 95% miss three times in ten with a chance of 1%
+
+
+@pytest.mark.slow
+def test_the_figures_of_one_incident_are_not_given_as_those_of_the_scenario():
+    faults = [{"at": f"{at_s}s", "pause": "leader", "for": "6s"} for at_s in (5, 25, 45)]
+    workload = {"name": "external-store", "rate": "3/s", "work": "333ms"}
+    scenario = from_dict(LEASE | {"duration": "60s", "faults": faults, "workload": workload})
+
+    assert "downtime of this incident" in " ".join(str(leadersim.explain(scenario, seed=1, jobs=1)).split())

@@ -8,9 +8,10 @@ from leadersim._addons.check.readers.draft import NO_MACHINE, Draft
 from leadersim._addons.check.readers.identities import (
     compare_identities,
     list_templates,
-    report_loopback,
     report_shared_by_replicas,
 )
+from leadersim._addons.check.readers.loopback import report_loopback
+from leadersim._addons.check.readers.self_election import compare_self_elections, report_self_election
 from leadersim._addons.check.statements import Statement
 from sim.errors import UserError
 from sim.syntax.base import nearest
@@ -24,6 +25,7 @@ def group_members(drafts: list[Draft]) -> list[list[Draft]]:
         voters = {voter for member in members for voter in member.voters}
         for key in {key for member in members for key in member.sizes}:
             _share_size(members, key, least=len(voters) if key == "members" else 0)
+        compare_self_elections(members)
         members[0].refusals += compare_identities(members)
         hosts = [host for _, host in voters if not NO_MACHINE.fullmatch(host)]
         if len(set(hosts)) < len(hosts):
@@ -107,6 +109,7 @@ def complete(members: list[Draft], options: Options) -> ConfiguredElection:
         if member.verify and not member.refusals and is_ready:
             member.verify(member)
     report_loopback(members)
+    report_self_election(members)
     draft = _choose_representative(members)
     first = members[0]
     obstacles = _choose_refusal(draft) or _ask_for_missing(members)

@@ -117,11 +117,12 @@ class Draft(ConfiguredElection):
         document: The document that it is read from.
         cluster: Drafts of one system with the same value are the members of one election.
         voters: The name and the host of each voter that it lists.
-        monitored: For a sentinel, the host of its master.
         identities: The names and IDs that must differ between members, by setting. An unwritten one is empty.
         advertised: The addresses at which the other members reach it, each as `host:port`.
         listeners: The addresses on which it listens, by name. Members may share these, as with 0.0.0.0,
             but two files in which they differ belong to two members.
+        contacts: The other settings with an address, or a list of them, to which the members must connect.
+        self_election: The setting with which it elects itself without waiting for the others, if it has one.
         may_grow: Whether its cluster only starts with the written number of members.
         optional: The settings that it has only if they are written or stated.
         refusals: Why it cannot be simulated, whatever the options say.
@@ -137,10 +138,11 @@ class Draft(ConfiguredElection):
     document: ConfigDocument
     cluster: Hashable = None
     voters: list[tuple[str, str]] = field(default_factory=list)
-    monitored: str = ""
     identities: dict[str, ConfigNode] = field(default_factory=dict)
     advertised: list[ConfigEntry] = field(default_factory=list)
     listeners: dict[str, ConfigNode] = field(default_factory=dict)
+    contacts: list[ConfigEntry] = field(default_factory=list)
+    self_election: ConfigEntry | None = None
     may_grow: bool = False
     optional: dict[str, FileSetting] = field(default_factory=dict)
     refusals: list[FileFinding] = field(default_factory=list)
@@ -275,7 +277,7 @@ class Draft(ConfiguredElection):
         found = []
         for entry in entries:
             if name := find_meant(entry.name, known):
-                self.ignore(entry, f"the setting is spelled {name}")
+                self.ignore(entry, f"it should be spelled {name}")
                 found.append(entry)
         return found
 

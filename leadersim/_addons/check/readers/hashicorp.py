@@ -10,6 +10,7 @@ from analysis.grouping import group_by
 from leadersim._addons.check.election import FileFinding, FileSetting, Location, Unit
 from leadersim._addons.check.readers.documents import ConfigDocument, ConfigEntry, ConfigNode, printable
 from leadersim._addons.check.readers.draft import Draft, find_meant, value_of
+from leadersim._addons.check.readers.self_election import ask_for_size
 from protocols.products.hashicorp.consul import parameters as lock
 from protocols.products.hashicorp.servers import CONSUL, NOMAD, OLDEST_RELEASES, VAULT
 from sim.trace.wording import join_words
@@ -275,6 +276,12 @@ def _read_identities(draft: Draft, documents: list[ConfigDocument]) -> None:
                 name = f"{setting} and {port_key} port" if port_key else setting
                 draft.advertise(ConfigEntry(name, entry.node), port.node.text if port else default_port)
                 break
+        bound = (_find_last(documents, *name.split(".")) for name in settings if "advertise" not in name)
+        draft.contacts += [entry for entry in bound if entry][:1]
+    listeners = draft.document.root.all("listener", "tcp") if draft.system == "vault" else []
+    if addresses := [each["cluster_address"] or each["address"] for each in listeners]:
+        joined = addresses[0].with_text(" ".join(address.text for address in addresses))
+        draft.contacts.append(ConfigEntry("the listener", joined))
 
 
 def _find_last(documents: list[ConfigDocument], *path: str) -> ConfigEntry | None:
@@ -336,9 +343,14 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
     if draft.system == "nomad" and leaves and value_of(leaves, "flag"):
         draft.report("leaves-on-terminate", leaves.location)
     _refuse_non_voter(draft, *(() if draft.system == "consul" else block))
-    if misplaced := _find_last(documents, key):
+    misplaced = _find_last(documents, key)
+    if misplaced and draft.system == "vault":
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
+    elif misplaced:
+        draft.refuse("invalid", f"{key} belongs in the {' '.join(block)} block", misplaced.location)
     _report_misspelled(draft, _list_entries(documents, *block), [key])
+    for *section, name in _OPTIONAL[draft.system]:
+        _report_misspelled(draft, _list_entries(documents, *section), [name])
     site = _find_last(documents, "region" if draft.system == "nomad" else "datacenter")
     draft.cluster = site and site.node.text
     draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
@@ -357,7 +369,7 @@ def _report_misspelled(draft: Draft, entries: list[ConfigEntry], names: list[str
         return
     for entry in entries:
         if name := find_meant(entry.name, names):
-            draft.refuse("invalid", f"{printable(entry.name)} is spelled {name}", entry.location)
+            draft.refuse("invalid", f"{printable(entry.name)} should be spelled {name}", entry.location)
 
 
 def _refuse_non_voter(draft: Draft, *block: str) -> None:
@@ -506,8 +518,9 @@ def _read_consul_agent(main: ConfigDocument, documents: list[ConfigDocument]) ->
         if expected and (expected.node.count or 0) > 1:
             reason = "bootstrap and bootstrap_expect cannot be used together; remove bootstrap"
             draft.refuse("invalid", reason, alone.location)
-        else:  # it elects itself, as with `bootstrap_expect = 1`
+        else:
             draft.count("members", "servers", 1, alone.location)
+            _read_self_election(draft, alone)
     return _read(draft, documents, "performance")
 
 
@@ -515,6 +528,18 @@ def _count(draft: Draft, expected: ConfigEntry | None) -> None:
     """Take the size from `bootstrap_expect`, if that is written. More servers may join later."""
     if expected and expected.node.count:
         draft.count("members", "servers", expected.node.count, expected.location)
-        draft.may_grow = expected.node.count > 1  # several servers that expect one may each elect themselves
+        draft.may_grow = True
+        if expected.node.count == 1:
+            _read_self_election(draft, expected)
     else:
         draft.count("members", "servers")
+
+
+def _read_self_election(draft: Draft, entry: ConfigEntry) -> None:
+    """Record that a server elects itself. That makes it a cluster of one, unless it has others to join."""
+    draft.self_election = entry
+    draft.may_grow = True
+    for document in draft.sources:
+        for name, node in document.root.walk():
+            if name in ("retry_join", "start_join") and len(node.items) > 1:
+                ask_for_size(draft, entry)

@@ -14,7 +14,7 @@ from itertools import combinations, product
 
 from leadersim._addons.check.election import FileFinding, Location
 from leadersim._addons.check.readers.documents import ConfigEntry, printable_path
-from leadersim._addons.check.readers.draft import LOOPBACK, NO_MACHINE, Draft, is_variable, parse_host
+from leadersim._addons.check.readers.draft import Draft, is_variable
 
 
 def compare_identities(members: list[Draft]) -> list[FileFinding]:
@@ -38,25 +38,6 @@ def report_shared_by_replicas(draft: Draft) -> None:
     for setting, node in draft.identities.items():
         if node.text and not is_variable(node):
             draft.report("shared-identity", node.location, setting=setting)
-
-
-def report_loopback(members: list[Draft]) -> None:
-    """Report an address that no other machine can reach, unless the files show a test on one computer."""
-    first = members[0]
-    if any(member.refusals for member in members) or not first.may_have_several:
-        return
-    hosts: list[tuple[str, Location]] = []
-    for member in members:
-        hosts += [(parse_host(entry.node.text), entry.location) for entry in member.advertised]
-        hosts += [(host, member.sizes["members"].location or member.location) for _, host in member.voters]
-        hosts.append((member.monitored, member.location))
-    local = [location for host, location in hosts if LOOPBACK.fullmatch(host)]
-    # A sentinel lists only the others.
-    shown = max(len(members), len(first.voters) + (first.system == "sentinel"))
-    is_one_computer = shown >= first.members and all(NO_MACHINE.fullmatch(host) for host, _ in hosts)
-    if local and not is_one_computer:
-        notice = "Members on other machines cannot reach this loopback address, but the simulation lets them."
-        first.report_beyond_model("loopback", notice, local[0])
 
 
 def list_templates(members: list[Draft]) -> list[str]:

@@ -124,6 +124,7 @@ def _read_member(
         key = "connect_address" if node[section]["connect_address"] else "listen"
         draft.advertise(ConfigEntry(f"{section}.{key}", node[section][key]))
         draft.listeners[f"{section}.listen"] = node[section]["listen"]
+        draft.contacts.append(ConfigEntry(f"{section}.listen", node[section]["listen"]))
     tags = _parse_strictly(draft, document).get("tags")
     bootstrap = node["bootstrap"]
     for misplaced in (node, bootstrap, node["dcs"], node["postgresql"], bootstrap["dcs"]["postgresql"]):
@@ -168,7 +169,9 @@ def _compare_members(drafts: list[Draft]) -> None:
         if "dropped_settings" in config:
             names = ", ".join(name.removeprefix("bootstrap.dcs.") for name in config["dropped_settings"])
             notice = f"These settings are not simulated, and could change a failover or lose writes: {names}."
-            draft.report_beyond_model("dropped-settings", notice, draft.location)
+            key = config["dropped_settings"][0].rpartition(".")[2]
+            lines = (node.location for name, node in draft.document.root.walk() if name == key)
+            draft.report_beyond_model("dropped-settings", notice, next(lines, draft.location))
         draft.config = json.dumps(config | shared, sort_keys=True)
         usual = _merge_parameters(configs[0])
         for section, parameters in _merge_parameters(config).items():

@@ -6,11 +6,18 @@ The script itself cannot be checked, because only running it would show what the
 import re
 from collections.abc import Iterator
 
-from leadersim._addons.check.readers.documents import USUAL_VALUES, ConfigEntry, ConfigNode, write_call
-from leadersim._addons.check.readers.draft import Draft, letters
+from leadersim._addons.check.readers.documents import (
+    USUAL_VALUES,
+    ConfigEntry,
+    ConfigNode,
+    printable,
+    write_call,
+)
+from leadersim._addons.check.readers.draft import Draft, find_meant, letters
 from leadersim._addons.check.readers.operators import find_values
 from protocols.api import MS
 from sim.syntax.quantities import duration
+from sim.trace.wording import join_words
 
 _PROGRAMS = {
     "patroni": "patroni",
@@ -26,11 +33,12 @@ _PROGRAMS = {
 _SETTING = re.compile(r"""(?<![\w-])-*([a-z][\w-]*)(?=(?: *= *| +)["']?([^\s"'\\]+))""", re.IGNORECASE)
 _PREFIX = re.compile("^(etcd_|zoo_|leader-elect-)", re.IGNORECASE)
 _BEYOND_VALUES = re.compile(
-    r"""(unsafe.no.fsync|force.new.cluster|(?<!\S)--?bootstrap)(?![\w.-]|=false)"""
-    r"""|(leader.elect(ion)?|forceSync)=["']?(false|no)\b""",
+    r"""(unsafe.no.fsync|force.new.cluster|(?<!\S)--?(bootstrap|dev))(?![\w.-]|=false)"""
+    r"""|(leader.elect(ion)?|forceSync)=["']?(false|no)\b"""
+    r"""|(-bind|-advertise|[\w-]{0,30}peer.urls)[= ]+["']?(\w+://)?(127\.[\d.]+|localhost)""",
     re.IGNORECASE,
 )
-"""The settings that keep a file from passing, and that `--set` cannot state."""
+"""The settings that can keep a file from passing, and that `--set` cannot state."""
 
 
 def find_system(script: str) -> str:
@@ -41,9 +49,14 @@ def find_system(script: str) -> str:
 
 def suggest_command(script: str, draft: Draft) -> str:
     """Return advice with a command for the system of an empty draft, without a final full stop."""
-    if found := _BEYOND_VALUES.search(_remove_comments(script)):
-        return f"this one seems to set {found[0]}, which would keep a file from passing; remove that first"
     entries = list(_list_entries(script))
+    if flags := [found[0] for found in _BEYOND_VALUES.finditer(_remove_comments(script))]:
+        named_flags = printable(join_words(list(dict.fromkeys(flags))[:3]))
+        return f"this one seems to set {named_flags}, which is judged only in a configuration file; check one"
+    for entry in entries:
+        meant = find_meant(entry.name, draft.settings)
+        if meant and letters(meant) != letters(entry.name):
+            return f"{printable(entry.name)} looks like a misspelling of {meant}; correct that first"
     values = _count_members(entries) | find_values(draft, entries)
     named = {letters(entry.name) for entry in entries}
     unread = [key for key in draft.settings if letters(key) in named and key not in values]

@@ -256,9 +256,9 @@ def _read_masters(
         draft = Draft.of("sentinel", document, name, lines[0][0].location)
         monitors = list(filter(_is_monitor, lines))
         # Sentinels find each other through their master, so one name for two servers is two clusters.
-        address = _get_address(monitors)
-        draft.cluster = (master, *address)
-        draft.monitored = parse_host(address[0]) if address else ""
+        draft.cluster = (master, *_get_address(monitors))
+        draft.contacts = [ConfigEntry("sentinel monitor", words[2]) for words in monitors if len(words) > 2]
+        draft.contacts += [found["bind"] for found in (directives, *servers) if "bind" in found]
         entries = _read_options(draft, lines)
         if strays:
             fix = f"replace {printable(strays[0].text)} with a name that is monitored, such as {name}"

@@ -1,0 +1,42 @@
+"""Finds the addresses of a cluster that no other machine can reach."""
+
+from collections.abc import Iterator
+from typing import NamedTuple
+
+from leadersim._addons.check.election import Location
+from leadersim._addons.check.readers.draft import LOOPBACK, NO_MACHINE, Draft, parse_host
+
+
+class _Address(NamedTuple):
+    """A setting to which the members must connect. Any of its hosts will do."""
+
+    setting: str
+    hosts: list[str]
+    location: Location
+
+
+def report_loopback(members: list[Draft]) -> None:
+    """Report a setting with only loopback addresses, unless the files show a test on one computer."""
+    first = members[0]
+    is_lock = first.variant == "vault"  # its holders talk only to Consul
+    if any(member.refusals for member in members) or is_lock or not first.may_have_several:
+        return
+    addresses = [address for member in members for address in _list_addresses(member)]
+    # A sentinel lists only the others.
+    shown = max(len(members), len(first.voters) + (first.system == "sentinel"))
+    is_local = all(NO_MACHINE.fullmatch(host) for address in addresses for host in address.hosts)
+    if is_local and shown >= first.members:
+        return
+    for setting, hosts, location in addresses:
+        if all(map(LOOPBACK.fullmatch, hosts)):
+            notice = f"Other machines cannot reach the loopback address of {setting}. Use the machine's own."
+            first.report_beyond_model("loopback", notice, location)
+            return
+
+
+def _list_addresses(member: Draft) -> Iterator[_Address]:
+    for entry in member.contacts + member.advertised:
+        if listed := entry.node.text.replace(",", " ").split():
+            yield _Address(entry.name, [parse_host(address) for address in listed], entry.location)
+    for _, host in member.voters:
+        yield _Address("a listed member", [host], member.sizes["members"].location or member.location)
