@@ -279,7 +279,8 @@ def _read_identities(draft: Draft, documents: list[ConfigDocument]) -> None:
         bound = (_find_last(documents, *name.split(".")) for name in settings if "advertise" not in name)
         draft.contacts += [entry for entry in bound if entry][:1]
     listeners = draft.document.root.all("listener", "tcp") if draft.system == "vault" else []
-    if addresses := [each["cluster_address"] or each["address"] for each in listeners]:
+    addresses = [node for each in listeners for node in each.all("cluster_address") or each.all("address")]
+    if addresses:
         joined = addresses[0].with_text(" ".join(address.text for address in addresses))
         draft.contacts.append(ConfigEntry("the listener", joined))
 
@@ -343,18 +344,22 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
     if draft.system == "nomad" and leaves and value_of(leaves, "flag"):
         draft.report("leaves-on-terminate", leaves.location)
     _refuse_non_voter(draft, *(() if draft.system == "consul" else block))
-    misplaced = _find_last(documents, key)
-    if misplaced and draft.system == "vault":
-        draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
-    elif misplaced:
-        draft.refuse("invalid", f"{key} belongs in the {' '.join(block)} block", misplaced.location)
-    _report_misspelled(draft, _list_entries(documents, *block), [key])
-    for *section, name in _OPTIONAL[draft.system]:
-        _report_misspelled(draft, _list_entries(documents, *section), [name])
+    _report_unknown_keys(draft, key, *block)
     site = _find_last(documents, "region" if draft.system == "nomad" else "datacenter")
     draft.cluster = site and site.node.text
     draft.verify = lambda draft: draft.validate(lambda **values: spec.check(spec.parameters(**values)))
     return draft
+
+
+def _report_unknown_keys(draft: Draft, multiplier: str, *block: str) -> None:
+    """Report a multiplier outside its block, and the misspellings of the settings that are read."""
+    misplaced = _find_last(draft.sources, multiplier)
+    if misplaced and draft.system == "vault":
+        draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
+    elif misplaced:
+        draft.refuse("invalid", f"{multiplier} belongs in the {' '.join(block)} block", misplaced.location)
+    for *section, name in [(*block, multiplier), *_OPTIONAL[draft.system]]:
+        _report_misspelled(draft, _list_entries(draft.sources, *section), [name])
 
 
 def _list_entries(documents: list[ConfigDocument], *block: str) -> list[ConfigEntry]:

@@ -37,6 +37,7 @@ def report_loopback(members: list[Draft]) -> None:
 def _list_addresses(member: Draft) -> Iterator[_Address]:
     for entry in member.contacts + member.advertised:
         if listed := entry.node.text.replace(",", " ").split():
-            yield _Address(entry.name, [parse_host(address) for address in listed], entry.location)
+            hosts = [address if address.startswith("::") else parse_host(address) for address in listed]
+            yield _Address(entry.name, hosts, entry.location)
     for _, host in member.voters:
         yield _Address("a listed member", [host], member.sizes["members"].location or member.location)

@@ -51,8 +51,8 @@ def suggest_command(script: str, draft: Draft) -> str:
     """Return advice with a command for the system of an empty draft, without a final full stop."""
     entries = list(_list_entries(script))
     if flags := [found[0] for found in _BEYOND_VALUES.finditer(_remove_comments(script))]:
-        named_flags = printable(join_words(list(dict.fromkeys(flags))[:3]))
-        return f"this one seems to set {named_flags}, which is judged only in a configuration file; check one"
+        named_flags = join_words(list(dict.fromkeys(flags))[:3])
+        return f"this one seems to set {named_flags}, which may be unsafe; check it in a configuration file"
     for entry in entries:
         meant = find_meant(entry.name, draft.settings)
         if meant and letters(meant) != letters(entry.name):

@@ -6,7 +6,7 @@ from leadersim._addons.check.readers.draft import Draft
 
 def ask_for_size(draft: Draft, setting: ConfigEntry) -> None:
     """Drop the size of one that such a setting gives, because the files show further servers."""
-    reason = f"with this {setting.name}, a server elects itself, but the files show other servers"
+    reason = f"{setting.name} makes this server elect itself, but the files show other servers"
     draft.require(["members"], reason, setting.location)
 
 
@@ -26,7 +26,7 @@ def report_self_election(members: list[Draft]) -> None:
     member, setting = found[-1]
     fix = f"Use bootstrap_expect = {member.members} instead."
     if len(found) > 1:
-        member.report("several-clusters", setting.location, count=len(found), setting=setting.name, fix=fix)
+        member.report("several-clusters", setting.location, count=len(found), fix=fix)
     else:
-        notice = f"With this {setting.name}, a server that starts without data elects itself. {fix}"
+        notice = f"This line makes a server that starts without data elect itself. {fix}"
         member.report_beyond_model("self-election", notice, setting.location)
