@@ -1,6 +1,6 @@
 """Where the real system can be worse than the figures of a check, which then does not pass."""
 
-from collections.abc import Container, Iterator, Sequence
+from collections.abc import Container, Iterable, Iterator, Sequence
 from dataclasses import replace
 from typing import Any
 
@@ -26,14 +26,18 @@ _METRICS = {
     "lost_write_period": "lost_write_period",
 }
 """The metric of a run that a group of figures is about. All other groups are about downtime."""
-_OF_THE_FILES = ("other-dcs", "blocking-scripts")
-"""The limitations by which another failover was simulated than the user's files describe."""
 
 
-def report_deviation(deployment: Deployment, met: MetLimitation) -> FileFinding:
-    """Return the finding of a limitation that the runs behind the main figures have met."""
+def report_deviation(
+    deployment: Deployment, met: MetLimitation, figures: Iterable[FigureName]
+) -> FileFinding:
+    """Return the finding of a limitation that the runs behind these figures have met.
+
+    It is inconclusive if the figures are those of another failover than the user's files describe.
+    """
     fields: dict[str, Any] = {"name": met.name, "notice": met.warning}
-    if met.name in _OF_THE_FILES and met.name not in deployment.election.options.accepted:
+    needs_dcs = met.name == "other-dcs" and any(map(deployment.system.inconclusive_reason, figures))
+    if (needs_dcs or met.name == "blocking-scripts") and met.name not in deployment.election.options.accepted:
         return deployment.finding("setting-beyond-model", **fields, accept=write_accept(met.name))
     return deployment.finding(MODEL_LIMIT, **fields, hides=met.hides)
 

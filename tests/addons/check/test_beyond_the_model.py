@@ -378,3 +378,11 @@ def test_several_servers_that_elect_themselves_never_pass(setting):
     assert lint(files) == 2
     assert lint(files, "--members=3", "--set=accept=self-election") == 1
     assert lint(joining) == 2
+
+
+@needs_patroni
+@pytest.mark.slow
+def test_another_dcs_does_not_keep_a_figure_from_passing_in_which_it_has_no_part():
+    options = "--members=3", "--set=servers=3", "--require=outage.process_killed < 90s"
+
+    assert lint(write_member("a", store="consul"), *options) == 0
