@@ -71,6 +71,20 @@ def write_member(name, store="etcd3", archive="off", tag="false"):
         ({"consul.hcl": CONSUL_SERVER + 'bind_addr = "127.0.0.1"'}, [], "loopback"),
         ({"consul.hcl": CONSUL_SERVER + 'bind_addr = "::1"\nadvertise_addr = "a"'}, [], "loopback"),
         ({"zoo.cfg": ZOO.replace("z1", "localhost")}, [], "loopback"),
+        ({"etcd.yml": ETCD + "initial-advertise-peer-urls: http://a:2380"}, [], "loopback"),
+        (
+            dict.fromkeys("abc", SENTINEL.replace("10.0", "127.0")),
+            ["--members=3", "--replicas=2"],
+            "loopback",
+        ),
+        *(
+            (
+                {"s.conf": SENTINEL, "redis.conf": f"appendonly no\n{line}"},
+                ["--members=3", "--replicas=2"],
+                "loopback",
+            )
+            for line in ("protected-mode yes", "replica-announce-ip 127.0.0.1", "slaveof localhost 6379")
+        ),
         ({"etcd.yml": ETCD + "listen-peer-urls: http://127.0.0.1:2380"}, [], "loopback"),
         ({"v.hcl": 'storage "raft" {}\n' + LISTENER % "127.0.0.1"}, ["--members=3"], "loopback"),
         (
@@ -209,7 +223,7 @@ def test_the_examples_of_each_system_suffice(system):
 
 def test_a_refused_script_names_the_setting_that_only_a_run_would_show(capsys):
     assert lint({"start.sh": 'etcd --heartbeat-interval "$BEAT"'}) == 2
-    assert "Add heartbeat_interval with --set" in capsys.readouterr().out
+    assert "Add the values of heartbeat_interval with --set" in capsys.readouterr().out
 
 
 def write_scheduler(lease="a", placement="restartPolicy: Always"):
@@ -220,6 +234,7 @@ metadata: {{name: a}}
 spec:
   replicas: 2
   template:
+    metadata: {{labels: {{app: a}}}}
     spec:
       {placement}
       containers:
@@ -240,6 +255,12 @@ def write_redis(renamed, known=""):
 CONSUL = "server = true\nbootstrap_expect = 3\nread_replica = %s\n"
 NOMAD = "server {\n enabled = true\n bootstrap_expect = 3\n non_voting_server = %s\n}\n"
 VAULT = 'storage "raft" {\n retry_join_as_non_voter = %s\n}\n'
+REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
+ON_NODES = (
+    "affinity: {nodeAffinity: {" + REQUIRED + ": {nodeSelectorTerms: "
+    "[{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [%s]}]}]}}}"
+)
+BESIDE = "affinity: {%s: {" + REQUIRED + ": [{topologyKey: %s, labelSelector: {matchLabels: {app: a}}}]}}"
 OF_REDIS = ["--members=3", "--replicas=2"]
 
 
@@ -248,6 +269,17 @@ OF_REDIS = ["--members=3", "--replicas=2"]
     [
         (write_scheduler("$(POD)"), write_scheduler("$(SPACE)"), []),
         (write_scheduler(placement="nodeName: a"), write_scheduler(), []),
+        (write_scheduler(placement=ON_NODES % "a"), write_scheduler(placement=ON_NODES % "a, b"), []),
+        (
+            write_scheduler(placement=BESIDE % ("podAffinity", "kubernetes.io/hostname")),
+            write_scheduler(placement=BESIDE % ("podAntiAffinity", "kubernetes.io/hostname")),
+            [],
+        ),
+        (
+            {"s.conf": SENTINEL, "r.conf": "appendonly no\nprotected-mode yes\nmasterauth a"},
+            {"s.conf": SENTINEL, "r.conf": "appendonly no\nprotected-mode yes\nrequirepass a"},
+            OF_REDIS,
+        ),
         (
             write_scheduler(placement="nodeSelector: {kubernetes.io/hostname: a}"),
             write_scheduler(placement="nodeSelector: {kubernetes.io/os: linux}"),
@@ -280,6 +312,8 @@ def test_consul_in_bootstrap_mode_is_a_cluster_of_one():
         ('storage "raft" {\nperformance_multipler = 1\n}', 0, "setting-without-effect"),
         ("server = true\nperformance {\nraft_multipler = 1\n}", 1, "would-not-start"),
         ("server = true\nraft_multiplier = 1", 1, "would-not-start"),
+        ("server = true\nperfomance {\nraft_multiplier = 1\n}", 1, "would-not-start"),
+        ("performance {\nraft_multiplier = 1\n}\nserver {\nenabled = true\n}", 1, "would-not-start"),
         ("server = true\nleave_on_terminat = true", 1, "would-not-start"),
         ("raft_multiplier = 1\nserver {\nenabled = true\n}", 1, "would-not-start"),
         ("server {\nenabled = true\nraft_multipler = 1\n}", 1, "would-not-start"),
@@ -306,6 +340,7 @@ def test_a_misspelt_switch_of_any_program_may_leave_the_election_off(flag, code)
         ("kube-scheduler --leader-elect=false", "leader-elect=false"),
         ("consul agent -server -bootstrap", "bootstrap"),
         ("consul agent -dev", "-dev"),
+        ("consul agent -server -bootstrap-expect=1 -retry-join b", "bootstrap-expect=1"),
         ("consul agent -server -bind=127.0.0.1", "-bind=127.0.0.1"),
         ("etcd --initial-advertise-peer-urls=http://localhost:2380", "peer-urls"),
         ("etcd --election-timout 1000", "election-timout"),

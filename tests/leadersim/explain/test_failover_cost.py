@@ -3,6 +3,7 @@
 import pytest
 
 import leadersim
+from leadersim._explain.mitigations import mitigations
 from leadersim._run.loading import from_dict, load
 from leadersim._run.trials import estimate_failover_s
 
@@ -35,3 +36,11 @@ def test_the_figures_of_one_incident_are_not_given_as_those_of_the_scenario():
     scenario = from_dict(LEASE | {"duration": "60s", "faults": faults, "workload": workload})
 
     assert "downtime of this incident" in " ".join(str(leadersim.explain(scenario, seed=1, jobs=1)).split())
+
+
+def test_a_timeout_that_outlasts_only_the_shorter_of_two_faults_is_tried():
+    faults = [{"at": "5s", "pause": "leader", "for": "5s"}, {"at": "20s", "crash": "leader", "for": "30s"}]
+    scenario = from_dict(LEASE | {"duration": "60s", "faults": faults})
+
+    # A lease survives two thirds of its length, so 9 s is the first multiple of 3 s that survives the pause.
+    assert ("protocol.ttl=9s",) in [each.settings for each in mitigations(scenario, needed=[0, 1])]

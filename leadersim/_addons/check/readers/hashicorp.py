@@ -150,6 +150,8 @@ def _find_agents(
     foreign = [
         file for file in files if _has_any(file, *_SIGNS[other]) and not _has_any(file, *_SIGNS[system])
     ]
+    if system == "consul":  # its `server` is never a block
+        foreign += [file for file in files if _has_any(file, *_SIGNS["nomad"])]
     own = [file for file in files if file not in foreign and not is_skipped(file)]
     signed = [file for file in own if _has_any(file, *_SIGNS[system])]
     mains = []
@@ -354,11 +356,15 @@ def _read(draft: Draft, documents: list[ConfigDocument], *block: str) -> Draft:
 def _report_unknown_keys(draft: Draft, multiplier: str, *block: str) -> None:
     """Report a multiplier outside its block, and the misspellings of the settings that are read."""
     misplaced = _find_last(draft.sources, multiplier)
+    if draft.system == "nomad":  # where Consul has it
+        misplaced = misplaced or _find_last(draft.sources, "performance", multiplier)
     if misplaced and draft.system == "vault":
         draft.ignore(misplaced, f"it is outside the {' '.join(block)} block")
     elif misplaced:
         draft.refuse("invalid", f"{multiplier} belongs in the {' '.join(block)} block", misplaced.location)
-    for *section, name in [(*block, multiplier), *_OPTIONAL[draft.system]]:
+    paths = [(*block, multiplier), *_OPTIONAL[draft.system]]
+    blocks = [path[:1] for path in paths if "server" not in path and draft.system != "vault"]
+    for *section, name in dict.fromkeys(paths + blocks):
         _report_misspelled(draft, _list_entries(draft.sources, *section), [name])
 
 

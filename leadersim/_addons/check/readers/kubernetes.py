@@ -53,6 +53,8 @@ _LIKE_A_TIMER = re.compile(
     "lease(dur|ttl|time|renew|retry)|renew(dead|dur)|retryperiod"
     "|leader.*(duration|ttl|timeout|deadline|period|interval|renew|retry)"
 )
+_HOSTNAME = "kubernetes.io/hostname"
+_REQUIRED = "requiredDuringSchedulingIgnoredDuringExecution"
 
 
 def read(manifests: Manifests) -> dict[ConfigNode, Draft]:
@@ -127,9 +129,25 @@ def _read_workload(workload: Resource, manifests: Manifests) -> dict[ConfigNode,
 
 def _refuse_one_machine(draft: Draft, workload: Resource) -> None:
     template = workload.node["spec"]["template"]["spec"]
-    if machine := template["nodeName"] or template["nodeSelector"]["kubernetes.io/hostname"]:
+    if machine := template["nodeName"] or template["nodeSelector"][_HOSTNAME] or _find_pin(workload):
         reason = "all replicas are placed on one node and would fail together, unlike the simulated ones"
         draft.refuse("unsupported", reason, machine.location)
+
+
+def _find_pin(workload: Resource) -> ConfigNode:
+    """Return a required affinity to a single node, or to the node of its own pods, if it has one."""
+    pod = workload.node["spec"]["template"]
+    affinity = pod["spec"]["affinity"]
+    terms = affinity["nodeAffinity"][_REQUIRED]["nodeSelectorTerms"].items
+    for rule in terms[0]["matchExpressions"].items if len(terms) == 1 else ():  # terms are alternatives
+        if (rule["key"].text, rule["operator"].text, len(rule["values"].items)) == (_HOSTNAME, "In", 1):
+            return rule["key"]
+    for term in affinity["podAffinity"][_REQUIRED].items:
+        wanted = term["labelSelector"]["matchLabels"].keys
+        is_own = wanted and all(pod["metadata"]["labels"][key].text == wanted[key].text for key in wanted)
+        if is_own and term["topologyKey"].text == _HOSTNAME:
+            return term["topologyKey"]
+    return ConfigNode()
 
 
 def _refuse_own_leases(draft: Draft, container: Container) -> None:

@@ -22,16 +22,24 @@ def report_loopback(members: list[Draft]) -> None:
     if any(member.refusals for member in members) or is_lock or not first.may_have_several:
         return
     addresses = [address for member in members for address in _list_addresses(member)]
-    # A sentinel lists only the others.
-    shown = max(len(members), len(first.voters) + (first.system == "sentinel"))
+    # The members on one computer need an address or a port each. A sentinel lists only the others.
+    shown = max(len(set(map(_list_endpoints, members))), len(first.voters) + (first.system == "sentinel"))
     is_local = all(NO_MACHINE.fullmatch(host) for address in addresses for host in address.hosts)
     if is_local and shown >= first.members:
         return
     for setting, hosts, location in addresses:
         if all(map(LOOPBACK.fullmatch, hosts)):
-            notice = f"Other machines cannot reach the loopback address of {setting}. Use the machine's own."
+            notice = (
+                f"Because of {setting}, only this machine can connect. Change that, or pass the files of all "
+                "members if they share one computer."
+            )
             first.report_beyond_model("loopback", notice, location)
             return
+
+
+def _list_endpoints(member: Draft) -> tuple[str, ...]:
+    nodes = [*member.listeners.values(), *(entry.node for entry in member.advertised)]
+    return tuple(node.text for node in nodes)
 
 
 def _list_addresses(member: Draft) -> Iterator[_Address]:
@@ -40,4 +48,6 @@ def _list_addresses(member: Draft) -> Iterator[_Address]:
             hosts = [address if address.startswith("::") else parse_host(address) for address in listed]
             yield _Address(entry.name, hosts, entry.location)
     for _, host in member.voters:
-        yield _Address("a listed member", [host], member.sizes["members"].location or member.location)
+        yield _Address(
+            "a member's loopback address", [host], member.sizes["members"].location or member.location
+        )

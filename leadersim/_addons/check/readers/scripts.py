@@ -33,7 +33,7 @@ _PROGRAMS = {
 _SETTING = re.compile(r"""(?<![\w-])-*([a-z][\w-]*)(?=(?: *= *| +)["']?([^\s"'\\]+))""", re.IGNORECASE)
 _PREFIX = re.compile("^(etcd_|zoo_|leader-elect-)", re.IGNORECASE)
 _BEYOND_VALUES = re.compile(
-    r"""(unsafe.no.fsync|force.new.cluster|(?<!\S)--?(bootstrap|dev))(?![\w.-]|=false)"""
+    r"""(unsafe.no.fsync|force.new.cluster|(?<!\S)--?(bootstrap(.expect[= ]+1)?|dev))(?![\w.-]|=false)"""
     r"""|(leader.elect(ion)?|forceSync)=["']?(false|no)\b"""
     r"""|(-bind|-advertise|[\w-]{0,30}peer.urls)[= ]+["']?(\w+://)?(127\.[\d.]+|localhost)""",
     re.IGNORECASE,
@@ -68,7 +68,7 @@ def suggest_command(script: str, draft: Draft) -> str:
     advice = f"check the values that it seems to have: `{write_call(draft.system, usual | values)}`"
     if examples:
         advice += f". Put in your own {', '.join(examples)}"
-    return f"{advice}. Add {', '.join(unread)} with --set, since only a run shows that" if unread else advice
+    return f"{advice}. Add the values of {join_words(unread)} with --set" if unread else advice
 
 
 def _remove_comments(script: str) -> str:

@@ -258,7 +258,7 @@ def _read_masters(
         # Sentinels find each other through their master, so one name for two servers is two clusters.
         draft.cluster = (master, *_get_address(monitors))
         draft.contacts = [ConfigEntry("sentinel monitor", words[2]) for words in monitors if len(words) > 2]
-        draft.contacts += [found["bind"] for found in (directives, *servers) if "bind" in found]
+        draft.contacts += [entry for found in (directives, *servers) for entry in _list_contacts(found)]
         entries = _read_options(draft, lines)
         if strays:
             fix = f"replace {printable(strays[0].text)} with a name that is monitored, such as {name}"
@@ -281,6 +281,17 @@ def _read_masters(
             for key in OF_SENTINEL.keys() - {"quorum"}:
                 _require_if_overridden(draft, key, entries.get(key), include)
         yield draft
+
+
+def _list_contacts(directives: Directives) -> Iterator[ConfigEntry]:
+    """Yield the addresses that the others need. In protected mode, only loopback works without a password."""
+    yield from (
+        directives[name] for name in ("bind", "replica-announce-ip", "replicaof") if name in directives
+    )
+    mode = directives.get("protected-mode")
+    may_have_password = directives.keys() & {"requirepass", "user", "aclfile", "include"}
+    if mode and mode.node.text.lower() == "yes" and not may_have_password:
+        yield ConfigEntry("protected-mode without a password", mode.node.with_text("localhost"))
 
 
 def _get_address(monitors: list[list[ConfigNode]]) -> list[str]:
