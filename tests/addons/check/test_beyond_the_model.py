@@ -70,6 +70,7 @@ def write_member(name, store="etcd3", archive="off", tag="false"):
         ),
         ({"consul.hcl": CONSUL_SERVER + 'bind_addr = "127.0.0.1"'}, [], "loopback"),
         ({"consul.hcl": CONSUL_SERVER + 'bind_addr = "::1"\nadvertise_addr = "a"'}, [], "loopback"),
+        ({"consul.hcl": CONSUL_SERVER + r'bind_addr = "{{ GetInterfaceIP \"lo\" }}"'}, [], "loopback"),
         ({"zoo.cfg": ZOO.replace("z1", "localhost")}, [], "loopback"),
         ({"etcd.yml": ETCD + "initial-advertise-peer-urls: http://a:2380"}, [], "loopback"),
         (

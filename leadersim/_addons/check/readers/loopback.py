@@ -1,10 +1,14 @@
 """Finds the addresses of a cluster that no other machine can reach."""
 
+import re
 from collections.abc import Iterator
 from typing import NamedTuple
 
 from leadersim._addons.check.election import Location
 from leadersim._addons.check.readers.draft import LOOPBACK, NO_MACHINE, Draft, parse_host
+
+_TEMPLATE = re.compile(r'\{\{ *GetInterfaceIPs? +\\?"lo0?\\?" *\}\}')
+"""The loopback address as a template of go-sockaddr, which Consul, Nomad and Vault fill in."""
 
 
 class _Address(NamedTuple):
@@ -44,7 +48,7 @@ def _list_endpoints(member: Draft) -> tuple[str, ...]:
 
 def _list_addresses(member: Draft) -> Iterator[_Address]:
     for entry in member.contacts + member.advertised:
-        if listed := entry.node.text.replace(",", " ").split():
+        if listed := _TEMPLATE.sub("localhost", entry.node.text).replace(",", " ").split():
             hosts = [address if address.startswith("::") else parse_host(address) for address in listed]
             yield _Address(entry.name, hosts, entry.location)
     for _, host in member.voters:
