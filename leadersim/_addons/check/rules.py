@@ -54,10 +54,8 @@ def _not_simulated(deployment: Deployment) -> Iterator[FileFinding]:
 
 def _standby(deployment: Deployment) -> Iterator[FileFinding]:
     """Warn of a single process that nobody replaces. That may be intended, as in a test environment."""
-    system = deployment.system
     if deployment.election.members == 1:
-        enough = "two" if system.quorum is None else "three"
-        yield deployment.finding("no-standby", member=system.member_noun, enough=enough)
+        yield deployment.finding("no-standby")
 
 
 def _voters(deployment: Deployment) -> Iterator[FileFinding]:
